@@ -985,9 +985,9 @@ internal enum SabotageKind
     /// <summary>A starting replica's wait for its voters runs out before the OSD can be reached.</summary>
     PatienceFromStart,
 
-    /// <summary>The unread write of a dead NBD client is done although its successor has used those blocks.</summary>
+    /// <summary>The delayed first write of an NBD connection is done although another has written since.</summary>
     UnreadWritesPassed,
 
-    /// <summary>An NBD command starts although a dead client's write to its blocks is in flight.</summary>
+    /// <summary>An NBD client gets a writable export although another connection still writes.</summary>
     DeadWritesPassed,
 }

@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
-using Fastblock.Net.Transport.Tcp;
 
 namespace Fastblock.Net.Streams;
 
@@ -13,11 +12,8 @@ internal interface IByteStream
     int QueuedBytes { get; }
 
     /// <summary>True if the client has ended its side or is gone. Needed while the stream is paused: OnInputEnded and
-    /// OnClosed come only after the unread bytes. From any thread.</summary>
+    /// OnClosed come only after the unread bytes.</summary>
     bool IsPeerGone { get; }
-
-    /// <inheritdoc cref="TcpStream.Progress"/>
-    TcpProgress? Progress { get; }
 
     /// <summary>Directs the next unconsumed bytes to <paramref name="buffer"/>; OnFilled follows. Call it only from
     /// within OnReceived or OnFilled. The stream keeps its own reference meanwhile.</summary>

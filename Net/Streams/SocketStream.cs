@@ -17,7 +17,6 @@ internal sealed class SocketStream(IByteStreamHandler handler) : IByteStream, IS
     public int QueuedBytes => _stream.QueuedBytes;
 
     public bool IsPeerGone => _stream.IsPeerGone;
-    public TcpProgress? Progress => _stream.Progress;
 
     /// <summary>Connects this object to the socket. Must be the first call.</summary>
     public void Attach(TcpStream stream) => _stream = stream;

@@ -2,7 +2,6 @@ using System;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Transport.Tcp;
 using Fastblock.Net.Transport.Tls;
 
 namespace Fastblock.Net.Streams;
@@ -51,8 +50,6 @@ internal sealed unsafe partial class TlsByteStream : IByteStream, IByteStreamHan
     public int QueuedBytes => _gatheredBytes + _outBytes + _socket.QueuedBytes;
 
     public bool IsPeerGone => _socket.IsPeerGone;
-
-    public TcpProgress? Progress => _socket.Progress;
 
     /// <summary>True if <see cref="Detach"/> may be called.</summary>
     public bool CanDetach => _phase == Phase.Open && _gatheredBytes + _outBytes == 0

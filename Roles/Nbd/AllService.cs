@@ -23,7 +23,7 @@ internal static class AllService
     private const uint OwnerOnly = 0b001_111_111;
 
     public static async ReactorTask<ExitCode> RunAsync(FrontEndProcess process, FrontEndOptions options,
-        StreamAddress[] sockets, bool readOnly, bool isProxied)
+        StreamAddress[] sockets, bool readOnly, int writingConnections)
     {
         ClusterSession session = process.Session;
         session.Mon.Widen();
@@ -34,6 +34,7 @@ internal static class AllService
         ExportContext context = new(cores.First.Images.Links, process.Log, session.TimeoutNanos)
         {
             IsReadOnly = readOnly,
+            WritingConnections = writingConnections,
             ListSnapshots = (image, nanos) =>
                 new SnapshotAdmin(new MonCalls(session.Mon, nanos)).ListAsync(new() { Image = image.Value }),
         };
@@ -47,7 +48,7 @@ internal static class AllService
         OperatorException? failure = await process.WaitForClusterAsync() ? await ReachAsync(process) : null;
         if (failure is null && !process.IsEnding)
         {
-            server.Open(fd => new ExportFinder(context, images, NbdPeer.Of(fd, isProxied)));
+            server.Open(fd => new ExportFinder(context, images, LocalPeer.PidOf(fd)));
             foreach (StreamAddress socket in sockets)
             {
                 process.Log.Info($"export of all images and snapshots{(readOnly ? ", read-only," : "")} at {socket}");

@@ -24,6 +24,9 @@ internal sealed class ExportContext(OsdLinks links, Log log, long timeoutNanos)
 
     public bool IsReadOnly { get; init; }
 
+    /// <summary>Number of connections that may write to one image together.</summary>
+    public int WritingConnections { get; init; } = 1;
+
     /// <summary>True once no image may be opened any more.</summary>
     public bool IsStopping { get; set; }
 

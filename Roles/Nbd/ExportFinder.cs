@@ -10,7 +10,8 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Nbd;
 
 /// <summary>Answers the questions of one connection from the cluster as it is now. No name is cached.</summary>
-internal sealed class ExportFinder(ExportContext context, ImageTable images, NbdPeer peer) : IExportFinder
+/// <param name="pid">The client's process, for the log; 0 = it runs in another container.</param>
+internal sealed class ExportFinder(ExportContext context, ImageTable images, int pid) : IExportFinder
 {
     private ImageUse? _use;
     private ImageUse? _since; // the snapshot of the bitmap, which is not removed while it is open
@@ -27,18 +28,17 @@ internal sealed class ExportFinder(ExportContext context, ImageTable images, Nbd
                 return new ExportAnswer { Text = "the name of an export is POOL/IMAGE or POOL/IMAGE@SNAP" };
             }
             subject = spec.ToString();
-            ImageUse use = await images.JoinAsync(spec, peer, deadline);
-            await LeaveAsync(saidGoodbye: false); // only now: most often it is the same image
+            ImageUse use = await images.JoinAsync(spec, pid, deadline);
+            await LeaveAsync(); // only now: most often it is the same image
             _use = use;
             NbdExport export = new(subject, use, use.IsReadOnly)
             {
                 Id = (use.Image.Id, use.Image.Snapshot),
-                Order = use.Image.Order,
-                AllowsSeveral = peer.IsOneTool || use.IsReadOnly,
+                Seat = use.Image.Seat,
             };
             if (question.Chosen is { } bitmap && question.ChosenFor?.Id == export.Id)
             {
-                _since = await images.JoinAsync(spec with { Snapshot = bitmap.Name }, peer, deadline);
+                _since = await images.JoinAsync(spec with { Snapshot = bitmap.Name }, pid, deadline);
                 if (_since.Image.Snapshot != bitmap.Snapshot) { throw bitmap.Replaced(); }
             }
             return new ExportAnswer
@@ -49,18 +49,18 @@ internal sealed class ExportFinder(ExportContext context, ImageTable images, Nbd
         }
         catch (OperatorException refusal)
         {
-            context.Log.Warn($"process {peer.Pid} does not get {subject}: {refusal.Message}");
+            context.Log.Warn($"process {pid} does not get {subject}: {refusal.Message}");
             bool isPolicy = refusal.Code is ExitCode.Permission || question.Name is null;
             uint error = isPolicy ? NbdWire.REP_ERR_POLICY : NbdWire.REP_ERR_UNKNOWN;
             return new ExportAnswer { Error = error, Text = refusal.Message };
         }
     }
 
-    public async ReactorTask LeaveAsync(bool saidGoodbye)
+    public async ReactorTask LeaveAsync()
     {
         // Both begin to close at once, so that the next tool finds either one closing, and waits for it.
         ReactorTask since = _since is null ? ReactorTask.Completed : images.LeaveAsync(_since);
-        if (_use is { } use) { await images.LeaveAsync(use, saidGoodbye); }
+        if (_use is { } use) { await images.LeaveAsync(use); }
         await since;
         (_use, _since) = (null, null);
     }

@@ -9,7 +9,7 @@ internal enum HandshakeStep : byte
     /// <summary>Everything that follows is encrypted, and a new handshake begins there.</summary>
     StartTls,
 
-    /// <summary>Waits for the answer to <see cref="NbdHandshake.Question"/>. The option is read again then.</summary>
+    /// <summary>Waits for the answer to its question, or for the export's writer. The option is read again.</summary>
     Ask,
 
     /// <summary>Complete: commands follow.</summary>

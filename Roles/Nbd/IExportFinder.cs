@@ -8,6 +8,5 @@ internal interface IExportFinder
     ReactorTask<ExportAnswer> AskAsync(ExportQuestion question);
 
     /// <summary>Gives the export back. Called last, when no I/O is in flight.</summary>
-    /// <param name="saidGoodbye">True if the client has sent NBD_CMD_DISC.</param>
-    ReactorTask LeaveAsync(bool saidGoodbye);
+    ReactorTask LeaveAsync();
 }

@@ -25,9 +25,6 @@ internal interface INbdServer
     /// <summary>Rule for clients of other machines; null = they are served, or <see cref="Tls"/> decides.</summary>
     NbdStrangers? Strangers { get; }
 
-    /// <summary>Order of the commands on all cores; null if each export has its own.</summary>
-    NbdOrder? Order { get; }
-
     /// <summary>Zeros for holes, in answers that cannot express holes.</summary>
     PooledBuffer Zeros { get; }
 

@@ -18,7 +18,6 @@ namespace Fastblock.Roles.Nbd;
 internal sealed class ImageTable(ExportContext context)
 {
     private readonly List<ImageUse> _uses = [];
-    private readonly List<(NbdPeer Peer, ImageId Image, SeenImage Seen, long Nanos)> _brokenOff = []; // oldest first
     private readonly List<(ImageId Image, ulong Snapshot, IoLimiter Limiter)> _debts = []; // of closed images
     private volatile ServedImage[] _images = []; // replaced, never changed: the thread of the metrics reads it
 
@@ -31,7 +30,7 @@ internal sealed class ImageTable(ExportContext context)
         _images.SelectMany(image => new[] { image.Reader, image.Writer }).OfType<ImageClient>();
 
     /// <summary>Adds a connection to the image that has this name now, or throws.</summary>
-    public async ReactorTask<ImageUse> JoinAsync(ImageSpec spec, NbdPeer peer, long deadline)
+    public async ReactorTask<ImageUse> JoinAsync(ImageSpec spec, int pid, long deadline)
     {
         (ImageId id, ulong snapshot) = await ResolveAsync(spec, deadline);
         ServedImage? image;
@@ -42,30 +41,29 @@ internal sealed class ImageTable(ExportContext context)
         }
         if (image is null)
         {
-            image = new ServedImage(id, snapshot, context.NewClient(TakeLimiter(id, snapshot))) { Changes = 1 };
+            image = new ServedImage(id, snapshot, context.NewClient(TakeLimiter(id, snapshot)))
+            {
+                Seat = new WriterSeat(context.WritingConnections),
+                Changes = 1,
+            };
             await OpenAsync(image, spec, deadline);
             image.Changes--;
         }
-        ImageUse? use = peer.IsOneTool ? _uses.Find(one => one.Image == image && one.Peer == peer) : null;
-        if (use is null)
-        {
-            _uses.Add(use = new ImageUse(context, image, spec.ToString(), peer));
-            Recall(use);
-        }
+        // Connections that write together need one owner.
+        ImageUse? use = context.WritingConnections > 1 ? _uses.Find(one => one.Image == image) : null;
+        if (use is null) { _uses.Add(use = new ImageUse(context, image, spec.ToString(), pid)); }
         use.Connections++;
         return use;
     }
 
     /// <summary>Takes away a connection that has no I/O in flight, and closes the clients that only it used.</summary>
-    /// <param name="saidGoodbye">False if the client may connect again by itself, with all that it has read.</param>
-    public async ReactorTask LeaveAsync(ImageUse use, bool saidGoodbye = false)
+    public async ReactorTask LeaveAsync(ImageUse use)
     {
         if (--use.Connections > 0) { return; }
         ServedImage image = use.Image;
         image.Changes++;
         await context.Reactor.Delay(1); // the call may come from within a client that hands back its last I/O
         await use.GiveBackAsync();
-        if (!saidGoodbye) { Remember(use); }
         _ = _uses.Remove(use);
         if (!_uses.Exists(one => one.Image == image)) { await CloseAsync(image); }
         image.Changes--;
@@ -89,23 +87,6 @@ internal sealed class ImageTable(ExportContext context)
             if (client.Outstanding > 0) { client.FailAll(Errno.ShutDown); } else { client.CancelOpen(); }
         }
         return ios;
-    }
-
-    private void Remember(ImageUse use)
-    {
-        if (use is not { IsReadOnly: false, Peer.IsOneTool: true, Seen: { } seen }) { return; }
-        if (_brokenOff.Count == NbdLimits.MaxBrokenOff) { _brokenOff.RemoveAt(0); }
-        _brokenOff.Add((use.Peer, use.Image.Id, seen, context.Reactor.NowNanos));
-    }
-
-    private void Recall(ImageUse use)
-    {
-        int index = _brokenOff.FindIndex(one => one.Peer == use.Peer && one.Image == use.Image.Id);
-        if (index < 0 || use.IsReadOnly) { return; }
-        SeenImage seen = _brokenOff[index].Seen;
-        long away = seen.AwayNanos + context.Reactor.NowNanos - _brokenOff[index].Nanos;
-        if (away < NbdLimits.MaxAwayNanos) { use.Seen = seen with { AwayNanos = away }; }
-        _brokenOff.RemoveAt(index);
     }
 
     private async ReactorTask<(ImageId Id, ulong Snapshot)> ResolveAsync(ImageSpec spec, long deadline)

@@ -9,17 +9,20 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Nbd;
 
-/// <summary>An image as one process sees it over all its connections (docs/design/front-ends.md, "NBD").
+/// <summary>An image as one connection sees it (docs/design/front-ends.md, "NBD"). With --writing-connections, all
+/// connections to the image share one.
 /// <code>
-/// Reading --first change--> Taking --the image is free, and as the process has read it--> Writing
+/// Reading --first change--> Taking --the image is free, and has had no other writer--> Writing
 ///    ^-------a timeout---------+-----otherwise--> Refused: reads go on, and every change fails
 /// </code></summary>
-internal sealed class ImageUse(ExportContext context, ServedImage image, string name, NbdPeer peer)
+internal sealed class ImageUse(ExportContext context, ServedImage image, string name, int pid)
     : IImage, IImageFaultListener
 {
     private const long CatchUpNanos = Units.NanosPerSecond;
 
     private readonly List<ImageIo> _held = []; // while Taking; each connection limits its own
+    private SeenImage _met = SeenImage.Of(image.Reader.Info); // at the handshake
+    private SeenImage? _read; // at the first read; null = the client knows nothing of the contents
     private Stage _stage;
     private ImageClient? _writer;
     private Errno _refusal;
@@ -27,14 +30,10 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     private enum Stage : byte { Reading, Taking, Writing, Refused }
 
     public ServedImage Image => image;
-    public NbdPeer Peer => peer;
     public int Connections { get; set; }
     public string Name => name;
     public long SizeBytes => image.Reader.SizeBytes;
     public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;
-
-    /// <summary>Null as long as the process knows nothing of the contents.</summary>
-    public SeenImage? Seen { get; set; }
 
     public void Submit(ImageIo io)
     {
@@ -42,7 +41,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         else if (_stage == Stage.Taking) { _held.Add(io); }
         else if (!io.IsChange)
         {
-            if (io.Op != ImageOp.Flush) { Seen ??= SeenImage.Of(image.Reader.Info); }
+            if (io.Op != ImageOp.Flush) { _read ??= SeenImage.Of(image.Reader.Info); }
             image.Reader.Submit(io);
         }
         else if (_stage == Stage.Refused) { Fail(io, _refusal); }
@@ -64,30 +63,26 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     public async ReactorTask GiveBackAsync()
     {
         if (_writer is null) { return; }
-        ulong generation = _writer.Generation;
         await _writer.CloseAsync();
-        // The next process must not find this owner in the map: after a read it could not write.
+        // The next writer must not find this owner in the map: after a read it could not write.
         long deadline = context.Reactor.NowNanos + CatchUpNanos;
         if (!context.IsStopping) { _ = await context.Authority.WaitForMapAsync(deadline); }
-        if (_stage == Stage.Writing)
-        {
-            Seen = SeenImage.Of(image.Reader.Info) with { HasWriters = false, OwnerGeneration = generation };
-        }
         if (image.Writer == _writer) { image.Writer = null; }
         _writer = null;
     }
 
-    /// <summary>The process keeps its failed client, and so never takes the image back.</summary>
+    /// <summary>The connection keeps its failed client, and so never takes the image back.</summary>
     void IImageFaultListener.OnImageFault(Errno status, string text)
     {
-        context.Log.Warn($"process {peer.Pid} has lost the image {name}: {text}");
+        context.Log.Warn($"process {pid} has lost the image {name}: {text}");
         image.Writer = null;
+        image.Seat = new WriterSeat(image.Seat.Most); // a fenced connection cannot write, so nobody waits for its end
     }
 
     private static OperatorException NotFree(string why) => new(ExitCode.WrongState, why);
 
     private static OperatorException Outdated() =>
-        NotFree("another client may have changed it since this process read it: start the program again");
+        NotFree("another client may have changed it since this process connected: start the program again");
 
     /// <summary>Ends a change from the loop. The reader refuses each one, and the first error counts.</summary>
     private void Fail(ImageIo change, Errno status)
@@ -106,7 +101,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         }
         catch (OperatorException refusal)
         {
-            context.Log.Warn($"process {peer.Pid} cannot write to the image {name}: {refusal.Message}");
+            context.Log.Warn($"process {pid} cannot write to the image {name}: {refusal.Message}");
             NoteUnusedGrant();
             await GiveBackAsync();
             _refusal = context.IsStopping ? Errno.ShutDown
@@ -126,12 +121,12 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     /// <summary>The grant of a failed attempt has changed no data, so it must not count as another writer.</summary>
     private void NoteUnusedGrant()
     {
-        if (_writer is { Generation: > 0 and ulong granted } && Seen is { } read
-            && _writer.Info is { Owned: true } owned && owned.OwnerGeneration == granted
-            && owned.ClosedGeneration == read.ClosedGeneration)
-        {
-            Seen = read with { OwnerGeneration = granted, IsOfUnusedGrant = true };
-        }
+        if (_writer is not { Generation: > 0 and ulong granted }) { return; }
+        ImageInfo info = _writer.Info;
+        bool isOwnGrant = info.Owned && info.OwnerGeneration == granted;
+        if (!isOwnGrant || (_read is not null && info.ClosedGeneration != _read.ClosedGeneration)) { return; }
+        _met = _met with { HasWriters = false, OwnerGeneration = granted };
+        if (_read is not null) { _read = _read with { OwnerGeneration = granted, IsOfUnusedGrant = true }; }
     }
 
     private async ReactorTask TakeAsync(long deadline)
@@ -145,23 +140,25 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
         }
         if (image.Writer is not null) { throw NotFree("another process writes to it through this server"); }
         RequireNoHost(before);
-        if (Seen is { HasWriters: true })
+        if (_read is { HasWriters: true })
         {
             if (!before.HasWriters) { throw Outdated(); }
             throw NotFree("it had a writer when this process read it: stop that one, or end a dead one with "
                 + $"'fastblock image fence {spec}'; then start the program again");
         }
-        if (Seen is not null && Seen.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
-        if (Seen is { IsOfUnusedGrant: true } && before.ClosedGeneration <= Seen.OwnerGeneration)
+        // An owner that is still in the map may be dead, and the open finds that out.
+        bool hasOwnerLeft = _met.HasWriters && !before.HasWriters;
+        if (hasOwnerLeft || _met.OwnerGeneration != before.OwnerGeneration) { throw Outdated(); }
+        if (_read is { IsOfUnusedGrant: true } && before.ClosedGeneration <= _read.OwnerGeneration)
         {
-            Seen = Seen with { ClosedGeneration = before.ClosedGeneration };
+            _read = _read with { ClosedGeneration = before.ClosedGeneration };
         }
         image.Writer = _writer = context.NewClient(image.Reader.Limiter);
         await context.OpenAsync(_writer, spec, image.Id, ImageOpenMode.Write, deadline);
         // Commands may have come between the checks and the grant.
         ImageInfo after = _writer.Info;
         RequireNoHost(after);
-        if (Seen is { } read
+        if (_read is { } read
             && (read.ClosedGeneration != after.ClosedGeneration || read.SizeGeneration != after.SizeGeneration))
         {
             throw Outdated();

@@ -31,10 +31,11 @@ internal static class NbdCommand
                 + "name. For tools such as qemu-img and nbdcopy. Needs --socket.",
             Arity = ArgumentArity.Zero,
         };
-        Option<bool> proxied = new("--proxied")
+        Option<int?> writers = new("--writing-connections")
         {
-            Description = "With --all: tools connect through a proxy. Only one connection writes to an image.",
-            Arity = ArgumentArity.Zero,
+            Description = "Let so many connections write to an image at once (default: 1). Nothing then keeps two "
+                + "tools apart, or a dead one's late write from replacing newer data.",
+            HelpName = "N",
         };
         Option<string[]> listen = new("--listen")
         {
@@ -94,13 +95,13 @@ internal static class NbdCommand
             "fastblock nbd vol/demo@latest --repo ./safe.repo");
         nbd.Arguments.Add(image);
         foreach (Option option in (Option[])[listen, socket, readOnly, takeOver, export, cores, metrics, tls, tlsDir,
-            since, all, proxied, CommonOptions.ImageKey, RepoArguments.Repo, RepoArguments.Series])
+            since, all, writers, CommonOptions.ImageKey, RepoArguments.Repo, RepoArguments.Series])
         {
             nbd.Options.Add(option);
         }
         nbd.Validators.Add(result =>
         {
-            foreach (Option option in (Option[])[all, takeOver, cores, since])
+            foreach (Option option in (Option[])[all, takeOver, cores, since, writers])
             {
                 if (result.GetResult(RepoArguments.Repo) is not null && result.GetResult(option) is { Implicit: false })
                 {
@@ -111,7 +112,6 @@ internal static class NbdCommand
             if (result.GetResult(all) is not { Implicit: false })
             {
                 if (!hasImage) { result.AddError("'fastblock nbd' needs POOL/IMAGE"); }
-                if (result.GetResult(proxied) is { Implicit: false }) { result.AddError("--proxied needs --all"); }
                 return;
             }
             if (hasImage) { result.AddError("--all takes no POOL/IMAGE: each client names its own"); }
@@ -126,6 +126,11 @@ internal static class NbdCommand
         });
         return nbd.Does(parsed =>
         {
+            int writingConnections = parsed.GetValue(writers) ?? 1;
+            if (writingConnections is < 1 or > NbdLimits.MaxConnections)
+            {
+                throw new OperatorException(ExitCode.Usage, $"{writers.Name}: must be 1 to {NbdLimits.MaxConnections}");
+            }
             bool isBackup = RepoArguments.IsGiven(parsed);
             using ConfigReload reload = new(parsed, "nbd");
             FastblockConfig config = reload.AtStart;
@@ -135,7 +140,7 @@ internal static class NbdCommand
                 StreamAddress[] sockets = Array.ConvertAll(parsed.GetRequiredValue(socket), SocketOf);
                 FrontEndOptions common = new("nbd") { Reload = reload, MetricsAddress = metricsAddress };
                 return FrontEndProcess.Run(parsed, common, process => AllService.RunAsync(process, common, sockets,
-                    parsed.GetValue(readOnly), parsed.GetValue(proxied)));
+                    parsed.GetValue(readOnly), writingConnections));
             }
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             NbdServeOptions options = new()
@@ -147,6 +152,7 @@ internal static class NbdCommand
                 TakeOver = parsed.GetValue(takeOver),
                 ExportName = ExportNameOf(parsed.GetValue(export) ?? spec.ToString()),
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Nbd.CoreMask,
+                WritingConnections = writingConnections,
                 Reload = reload,
                 MetricsAddress = metricsAddress,
                 Tls = parsed.GetValue(tls) is string mode ? ModeOf(mode) : config.Nbd.Tls,

@@ -13,7 +13,6 @@ internal sealed partial class NbdConnection
     private readonly byte[] _head = new byte[64];
     private byte[] _extents = new byte[256];
     private PayloadPart[] _parts = new PayloadPart[8];
-    private int _probedBytes; // bytes of the next answer that have been sent ahead
 
     void IImageIoListener.OnCompleted(ImageIo io)
     {
@@ -61,7 +60,7 @@ internal sealed partial class NbdConnection
         }
         else if (request.Type is not (NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS))
         {
-            if (_probedBytes > 0) { SendEnd(request); } else { SendSimple(request.Cookie, NbdError.None, 0); }
+            SendSimple(request.Cookie, NbdError.None, 0);
         }
         else if ((request.IsPiecewise && !request.IsHeadSent) || request.LengthBytes == 0)
         {
@@ -69,7 +68,6 @@ internal sealed partial class NbdConnection
         }
         if (request.Error == NbdError.None) { CountLatency(request); }
         GiveBudget(request.BudgetBytes);
-        if (request.Number != 0) { _line!.OnEnded(request.Number); }
         _isAnsweringInOrder &= !request.IsInOrder;
         request.Clear();
         _requestsInFlight--;
@@ -89,7 +87,7 @@ internal sealed partial class NbdConnection
 
     private void SendError(NbdRequest request)
     {
-        bool needsChunk = request.Type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS || _probedBytes > 0;
+        bool needsChunk = request.Type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS;
         if (!needsChunk || !_handshake.IsStructured)
         {
             SendSimple(request.Cookie, request.Error, 0);
@@ -229,23 +227,9 @@ internal sealed partial class NbdConnection
         Send(16, parts);
     }
 
-    /// <summary>Sends a byte of the next answer ahead, for the client's host to acknowledge. NBD has no ping, but every
-    /// answer begins with the same magic number. If the client knows structured replies, that answer is one.</summary>
-    private void Probe()
-    {
-        // A write that waits for its own client needs at most two bytes. Without an answer to come, none are spent.
-        bool isAnswerDue = _requestsInFlight > 0 || _turn == NbdTurn.WaitForClient;
-        if (!isAnswerDue || _isAnsweringInOrder || _phase == NbdPhase.Ending) { return; }
-        if (!_line!.Presence.TakeProbeRequest() || _stream.QueuedBytes > 0 || _probedBytes == sizeof(uint)) { return; }
-        BinaryPrimitives.WriteUInt32BigEndian(_head,
-            _handshake.IsStructured ? NbdWire.StructuredReplyMagic : NbdWire.SimpleReplyMagic);
-        _stream.Send(_head.AsSpan(_probedBytes++, 1), default);
-    }
-
     private void Send(int headBytes, int parts)
     {
-        if (!_isStreamClosed) { _stream.Send(_head.AsSpan(_probedBytes..headBytes), _parts.AsSpan(0, parts)); }
-        _probedBytes = 0;
+        if (!_isStreamClosed) { _stream.Send(_head.AsSpan(0, headBytes), _parts.AsSpan(0, parts)); }
         Array.Clear(_parts, 0, parts); // no reference outlives the call
     }
 }

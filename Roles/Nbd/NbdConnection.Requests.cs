@@ -20,9 +20,6 @@ internal sealed partial class NbdConnection
     private long _dataLeft;           // bytes of the command still to come, this piece included
     private long _budgetForPiece;
     private int _piecesInFlight;      // of writes; each holds a buffer
-    private NbdTurn _turn;            // of the next command
-    private long _waitingSinceNanos;  // start of its wait; 0 = it does not wait
-    private bool _isWaitLogged, _isRefusalLogged;
 
     private bool TryCommand(ReadOnlySpan<byte> header, ref int consumed)
     {
@@ -44,25 +41,9 @@ internal sealed partial class NbdConnection
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[24..]);
         uint error = Check(type, flags, offset, length);
         bool isWrite = type is NbdWire.CMD_WRITE or NbdWire.CMD_TRIM or NbdWire.CMD_WRITE_ZEROES;
-        long number = 0;
         bool isTooLarge = type == NbdWire.CMD_WRITE && length > NbdLimits.MaxRequestBytes;
-        if (_line is not null && error == NbdError.None && length > 0 && !isTooLarge
-            && (isWrite || type is NbdWire.CMD_READ or NbdWire.CMD_BLOCK_STATUS))
-        {
-            NbdRange range = new((long)offset, (long)offset + length);
-            _turn = _line.Admit(range, isWrite, EndsWithGoodbye(header), out number);
-            if (_turn is NbdTurn.WaitForWrite or NbdTurn.WaitForClient)
-            {
-                WaitForTurn(range);
-                return false;
-            }
-            if (_turn == NbdTurn.Refuse) { error = RefuseLateWrite(); }
-        }
-        else
-        {
-            _line?.Withdraw(); // a command that waited, after the image has shrunk
-        }
-        (_turn, _waitingSinceNanos) = (NbdTurn.Start, 0);
+        bool changesData = isWrite && error == NbdError.None && length > 0 && !isTooLarge;
+        if (changesData && !TryBeWriter()) { error = NbdError.EPERM; }
         long budget = type == NbdWire.CMD_READ && error == NbdError.None ? ReadBudget(flags, length) : 0;
         bool isInOrder = _mayGoInOrder && budget > 0;
         if (isInOrder) { budget = 0; }
@@ -92,44 +73,8 @@ internal sealed partial class NbdConnection
         request.IsInOrder = _isAnsweringInOrder = isInOrder;
         _mayGoInOrder = false;
         request.Error = error;
-        request.Number = number;
         Begin(request, length);
         return _phase != NbdPhase.Ending;
-    }
-
-    private static bool EndsWithGoodbye(ReadOnlySpan<byte> input)
-    {
-        ReadOnlySpan<byte> last = input[^NbdWire.RequestBytes..];
-        return BinaryPrimitives.ReadUInt32BigEndian(last) == NbdWire.RequestMagic
-            && BinaryPrimitives.ReadUInt16BigEndian(last[6..]) == NbdWire.CMD_DISC;
-    }
-
-    /// <summary>Leaves the next command unread for a moment. Nothing wakes this core when its turn comes.</summary>
-    private void WaitForTurn(NbdRange range)
-    {
-        long now = _server.Reactor.NowNanos;
-        if (_waitingSinceNanos == 0) { (_waitingSinceNanos, _isWaitLogged) = (now, false); }
-        long waited = now - _waitingSinceNanos;
-        if (!_isWaitLogged && waited > NbdLimits.LongPauseNanos)
-        {
-            _isWaitLogged = true;
-            _server.Log.Warn($"a command for {_export.Name} at byte {range.StartBytes} waits for blocks that "
-                + "another connection uses");
-        }
-        _waitsForTurn = true;
-        Block();
-        _server.Reactor.Arm(this, now + long.Clamp(waited / 2, NbdLimits.FirstTurnNanos, NbdLimits.TurnNanos));
-    }
-
-    private uint RefuseLateWrite()
-    {
-        if (!_isRefusalLogged)
-        {
-            _server.Log.Warn($"writes to {_export.Name} are refused: their client has left, and they could overwrite "
-                + "the data of another");
-        }
-        _isRefusalLogged = true;
-        return NbdError.ESHUTDOWN;
     }
 
     private void Begin(NbdRequest request, uint length)

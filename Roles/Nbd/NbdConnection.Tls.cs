@@ -18,7 +18,7 @@ internal sealed partial class NbdConnection : ITlsStreamOwner
         if (refusal is not null) { OnRefused(refusal); }
         if (writes == false) { _export = _export.AsReadOnly(); }
         NbdHandshake plain = _handshake;
-        _handshake = new NbdHandshake(_export, NbdTlsRule.Active) { Refusal = refusal };
+        _handshake = new NbdHandshake(_export, NbdTlsRule.Active) { Refusal = refusal, Offer = Offer };
         _handshake.ContinueAfter(plain);
     }
 

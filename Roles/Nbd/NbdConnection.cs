@@ -42,10 +42,8 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private bool _hasLostImage;
     private long _graceEnds; // time at which the I/O that a goodbye has left becomes urgent; 0 = none
     private bool _isUrgent;
-    private bool _waitsForTurn; // true until the timer lets the next command ask again
-    private NbdLine? _line;
     private IExportFinder? _finder; // null if the server has one export, and after the client has left its export
-    private bool _waitsForFinder;
+    private bool _isAwaiting; // true while it waits for its finder, or for the end of another writer
     private int _requestsInFlight;
     private long _grantedBytes;
     private long _unsentBytes;
@@ -59,7 +57,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         _server = server;
         _finder = finder;
         _export = server.Export!;
-        _handshake = new NbdHandshake(_export);
+        _handshake = new NbdHandshake(_export) { Offer = Offer };
         _share = new BudgetShare(server.Budget);
         _commandWish = new BudgetWish(this, isForRead: false);
         _pieceBytes = server.Share.PieceBytes;
@@ -77,14 +75,13 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     {
         _stream = stream;
         _peer = peer;
-        if (_server.Tls is { } tls) { _handshake = new NbdHandshake(_export, tls.RuleFor(isLocal)); }
+        if (_server.Tls is { } tls) { _handshake = new NbdHandshake(_export, tls.RuleFor(isLocal)) { Offer = Offer }; }
         else if (!isLocal && _server.Strangers is { AreRefused: true } strangers)
         {
             _handshake = new NbdHandshake(_export) { Refusal = NbdStrangers.Refusal };
             _server.Stats.TlsRefusals++;
             strangers.OnRefused(_server.Reactor, peer);
         }
-        _line = _server.Order?.Join(stream, _server.Reactor);
         _server.Stats.Connections++;
         _handshake.Greet();
         SendHandshake();
@@ -93,7 +90,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
 
     /// <summary>True if no I/O of this connection is in flight. After
     /// <see cref="Stop"/> none starts.</summary>
-    public bool IsQuiet => _requestsInFlight == 0 && !_waitsForFinder;
+    public bool IsQuiet => _requestsInFlight == 0 && !_isAwaiting;
 
     /// <summary>Ends the connection because the server stops. Commands in flight are still answered. Those that
     /// wait for room or for the client are not: that could take forever. Nor does the server wait for a client that
@@ -116,8 +113,6 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
 
     private void BeginEnding()
     {
-        _line?.OnGone();
-        _waitsForTurn = false; // no more commands are taken, and the timer gets another purpose
         _phase = NbdPhase.Ending;
         if (!_isClosing) { _server.Reactor.Disarm(this); } // a timer armed for a buffer would cut the farewell short
         DropPartialWrite();
@@ -150,13 +145,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         if (_isStreamClosed) { return; }
         ResumeReads();
         if (IsHeldUpByOthers) { GoInOrder(); }
-        if (_isBlocked && !_waitsForTurn && _phase == NbdPhase.Command && CanTakeCommand) { Unblock(); }
-        if (_line is { Presence.WantsProbe: true }) { Probe(); }
-        if (_line is { Presence.IsUnreachable: true } && _phase != NbdPhase.Ending)
-        {
-            _server.Log.Warn($"the connection from {_peer} to {_export.Name} was closed: its host does not answer");
-            DropClient();
-        }
+        if (_isBlocked && _phase == NbdPhase.Command && CanTakeCommand) { Unblock(); }
     }
 
     /// <summary>Called when the handshake or the farewell took too long, or a buffer may be free.</summary>
@@ -179,12 +168,7 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 }
                 _stream.Abort();
                 break;
-            case NbdPhase.Command when _waitsForTurn && nowNanos - _waitingSinceNanos > NbdLimits.LongPauseNanos
-                && _stream.IsPeerGone:
-                DropClient(); // it has given up, and may have sent everything again to another server
-                break;
             default:
-                _waitsForTurn = false;
                 Unblock();
                 break;
         }
@@ -226,7 +210,6 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
 
     void IByteStreamHandler.OnClosed()
     {
-        _line?.OnGone();
         _isStreamClosed = true;
         _hasHungUp |= _phase != NbdPhase.Ending;
         _phase = NbdPhase.Ending;
@@ -287,25 +270,22 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     private void Block()
     {
         _isBlocked = true;
-        if (!_waitsForTurn) { _line?.Withdraw(); }
-        _line?.Presence.OnPaused(isCongested: !_waitsForTurn);
         if (_thereNanos == 0) { _thereNanos = _server.Reactor.NowNanos; }
         _stream.Pause();
     }
 
     private void Unblock()
     {
-        if (!_isBlocked || _isWaitingForBudget || _waitsForTurn || _isStreamClosed) { return; }
+        if (!_isBlocked || _isWaitingForBudget || _isStreamClosed) { return; }
         if (_phase != NbdPhase.Ending && !IsClientThere()) { return; }
         _isBlocked = false;
-        _line?.Presence.OnResumed();
         _stream.Resume();
     }
 
     /// <summary>True if the client is certainly still there. A client that waits too long for an answer closes the
-    /// connection and sends everything again over another. It may have written newer data since, which the unread
-    /// commands here would destroy. So after a long pause the commands wait: if the client has closed its socket, the
-    /// answers that ended the pause cause a reset.</summary>
+    /// connection, and may send everything again to another server of a shared image. It may have written newer data
+    /// since, which the unread commands here would destroy. So after a long pause the commands wait: if the client has
+    /// closed its socket, the answers that ended the pause cause a reset.</summary>
     private bool IsClientThere()
     {
         long now = _server.Reactor.NowNanos;
@@ -384,11 +364,10 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
                 ((TlsByteStream)_stream).StartTls();
                 return false;
             case HandshakeStep.Ask when _stream.QueuedBytes <= NbdLimits.MaxQueuedBytes: // or it reads no answers
-                AskAsync(_finder!).Start();
+                AskAsync().Start();
                 return false;
             case HandshakeStep.Transmission:
                 _export = _handshake.Export!;
-                _line ??= _export.Order?.Join(_stream, _server.Reactor);
                 _server.Reactor.Disarm(this);
                 _phase = NbdPhase.Command;
                 return true;
@@ -401,14 +380,16 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         }
     }
 
-    /// <summary>Pauses the handshake until the cluster has answered. The finder has a time limit of its own.</summary>
-    private async ReactorTask AskAsync(IExportFinder finder)
+    /// <summary>Pauses the handshake until the cluster has answered, or the export's writer has gone. Both waits have
+    /// time limits of their own.</summary>
+    private async ReactorTask AskAsync()
     {
-        _waitsForFinder = true;
+        _isAwaiting = true;
         _stream.Pause();
         _server.Reactor.Disarm(this);
-        _handshake.Answer = await finder.AskAsync(_handshake.Question);
-        _waitsForFinder = false;
+        if (_awaitedSeat is { } seat) { await WaitForSeatAsync(seat); }
+        else { _handshake.Answer = await _finder!.AskAsync(_handshake.Question); }
+        _isAwaiting = false;
         if (_phase == NbdPhase.Handshake)
         {
             _server.Reactor.Arm(this, _server.Reactor.NowNanos + NbdLimits.HandshakeNanos);
@@ -421,9 +402,9 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     /// behind.</summary>
     private async ReactorTask LeaveAsync(IExportFinder finder)
     {
-        (_finder, _waitsForFinder) = (null, true);
-        await finder.LeaveAsync(_saidGoodbye);
-        _waitsForFinder = false;
+        (_finder, _isAwaiting) = (null, true);
+        await finder.LeaveAsync();
+        _isAwaiting = false;
         EndIfIdle();
     }
 
@@ -446,12 +427,17 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
     /// <summary>Ends the connection if no request is in flight, so that nothing refers to it.</summary>
     private void EndIfIdle()
     {
-        if (_phase != NbdPhase.Ending || !IsQuiet || _hasEnded) { return; }
+        if (_phase != NbdPhase.Ending || _hasEnded) { return; }
+        if (_isWriter) { _export.Seat.IsWriterLeaving = true; }
+        if (!IsQuiet) { return; }
         if (_finder is not null)
         {
             LeaveAsync(_finder).Start();
             return;
         }
+        // Only after the finder has given the image back: the next writer must not find an owner in the map.
+        if (_isWriter) { _export.Seat.Leave(); }
+        _isWriter = false;
         if (!_isStreamClosed)
         {
             if (_isClosing) { return; }
@@ -461,7 +447,6 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
             return;
         }
         _hasEnded = true;
-        _line?.Leave();
         _server.Reactor.Disarm(this);
         GiveGranted();
         GiveBudget(_unsentBytes);

@@ -13,7 +13,6 @@ internal sealed class NbdCore(ClientCore core, NbdServer first, Log log) : IDisp
 
     public NbdServer Server { get; } = new(core.Reactor, log)
     {
-        Order = first.Order,
         Tls = first.Tls,
         Strangers = first.Strangers,
     };

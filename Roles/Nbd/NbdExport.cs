@@ -18,23 +18,20 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyB
     /// <summary>Null = the export offers none.</summary>
     public DirtyBitmap? Bitmap { get; } = bitmap;
 
-    /// <summary>Order of the commands to this export; null = the server keeps it.</summary>
-    public NbdOrder? Order { get; init; }
-
-    /// <summary>False if a client must not spread its commands over several connections.</summary>
-    public bool AllowsSeveral { get; init; } = true;
+    /// <summary>Shared by all connections to the image, on all cores.</summary>
+    public WriterSeat Seat { get; init; } = new();
 
     public bool Matches(string asked) => asked.Length == 0 || string.Equals(asked, Name, StringComparison.Ordinal);
 
     /// <summary>Returns the same export for a client that may only read.</summary>
-    public NbdExport AsReadOnly() => IsReadOnly ? this : new NbdExport(Name, Image, readOnly: true, Bitmap);
+    public NbdExport AsReadOnly() => IsReadOnly ? this : new NbdExport(Name, Image, readOnly: true, Bitmap) { Id = Id };
 
     /// <param name="structured">True if the client accepts structured replies, and so may ask for unfragmented
     /// ones.</param>
     public ushort TransmissionFlags(bool structured)
     {
         int flags = NbdWire.FLAG_HAS_FLAGS | NbdWire.FLAG_SEND_FLUSH | NbdWire.FLAG_SEND_FUA | NbdWire.FLAG_SEND_CACHE
-            | (AllowsSeveral ? NbdWire.FLAG_CAN_MULTI_CONN : 0);
+            | (IsReadOnly || Seat.Most > 1 ? NbdWire.FLAG_CAN_MULTI_CONN : 0);
         flags |= IsReadOnly ? NbdWire.FLAG_READ_ONLY
             : NbdWire.FLAG_SEND_TRIM | NbdWire.FLAG_SEND_WRITE_ZEROES | NbdWire.FLAG_SEND_FAST_ZERO;
         if (structured) { flags |= NbdWire.FLAG_SEND_DF; }
@@ -42,5 +39,5 @@ internal sealed class NbdExport(string name, IImage image, bool readOnly, DirtyB
     }
 
     /// <summary>Returns the same export with another core's client of the image.</summary>
-    public NbdExport With(IImage other) => new(Name, other, IsReadOnly, Bitmap);
+    public NbdExport With(IImage other) => new(Name, other, IsReadOnly, Bitmap) { Seat = Seat };
 }

@@ -43,6 +43,9 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
     /// <summary>The client's choice; null until the handshake is complete.</summary>
     public NbdExport? Export { get; private set; }
 
+    /// <summary>Returns an export as this client gets it; null = the handshake has to wait, and to ask again.</summary>
+    public Func<NbdExport, NbdExport?> Offer { get; init; } = export => export;
+
     /// <summary>Reason why the client may not use the export; null = it may.</summary>
     public string? Refusal { get; init; }
 
@@ -199,7 +202,12 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
         return answer;
     }
 
-    private ExportAnswer? FindToServe(string name) => Find(new(name, Chosen: Bitmap, ChosenFor: _contextsOf));
+    private ExportAnswer? FindToServe(string name)
+    {
+        ExportAnswer? answer = Find(new(name, Chosen: Bitmap, ChosenFor: _contextsOf));
+        if (answer?.Export is not { } export) { return answer; }
+        return Offer(export) is { } offered ? answer with { Export = offered } : null;
+    }
 
     private HandshakeStep Choose(NbdExport export)
     {

@@ -41,12 +41,6 @@ internal static class NbdLimits
     /// <summary>Maximum number of connections of one server; further ones are closed at once.</summary>
     public const int MaxConnections = 256;
 
-    /// <summary>Maximum number of processes whose knowledge of an image is kept after their connection broke.</summary>
-    public const int MaxBrokenOff = 4096;
-
-    /// <summary>Total time without a connection after which that knowledge ends.</summary>
-    public const long MaxAwayNanos = 600 * Units.NanosPerSecond;
-
     /// <summary>Maximum number of closed images whose debts with their limits are kept.</summary>
     public const int MaxDebts = 4096;
 
@@ -96,14 +90,13 @@ internal static class NbdLimits
     /// longer.</summary>
     public const long LongPauseNanos = 5 * Units.NanosPerSecond;
 
-    /// <summary>Shortest and longest pause before a command that waits asks for its turn again.</summary>
-    public const long FirstTurnNanos = 100 * Units.NanosPerMicro, TurnNanos = 5 * Units.NanosPerMilli;
+    /// <summary>Maximum wait of a handshake for the end of a writer, which may have left a moment ago.</summary>
+    public const long WriterNanos = 3 * Units.NanosPerSecond;
 
-    /// <summary>Number of an export's last commands whose ranges are kept, once it has had two connections.</summary>
-    public const int RecentCommands = 8192;
+    /// <summary>The same for a writer that has left. Its last writes may wait that long for a limit.</summary>
+    public const long LeavingWriterNanos = 2 * FarewellNanos;
 
-    /// <summary>Number of an export's commands after which a writing connection checks its client again.</summary>
-    public const int UncheckedCommands = 128;
+    public const long WriterPollNanos = 2 * Units.NanosPerMilli;
 
     /// <summary>Maximum time for an answer to reach a client's host, and for the reset to come back if the client
     /// has closed the connection.</summary>

@@ -37,9 +37,6 @@ internal sealed class NbdRequest
     /// <summary>Bytes taken from the server's budget and not used for a read yet.</summary>
     public long BudgetBytes { get; set; }
 
-    /// <summary>Number of a write in the order of its export; 0 = it has none.</summary>
-    public long Number { get; set; }
-
     public void Clear()
     {
         Error = 0;

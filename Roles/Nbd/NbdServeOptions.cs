@@ -24,6 +24,8 @@ internal sealed record NbdServeOptions() : FrontEndOptions("nbd")
 
     public required string ExportName { get; init; }
 
+    public int WritingConnections { get; init; } = 1;
+
     public TlsMode Tls { get; init; }
 
     /// <summary>Folder of the keys for TLS, or empty.</summary>

@@ -54,7 +54,6 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
     public int Connections => _connections.Count;
-    public NbdOrder? Order { get; init; }
     public NbdTls? Tls { get; init; }
     public NbdStrangers? Strangers { get; init; }
 

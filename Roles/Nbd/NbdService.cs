@@ -55,7 +55,6 @@ internal sealed class NbdService : IImageFaultListener
         using ClientCores cores = new(_session, _options);
         NbdServer server = new(reactor, log)
         {
-            Order = new NbdOrder(),
             Tls = _tls,
             Strangers = strangers,
         };
@@ -96,7 +95,10 @@ internal sealed class NbdService : IImageFaultListener
         }
         if (opened.Text.Length > 0) { log.Info($"image {_options.Image}: {opened.Text}"); }
         image.FaultListener = this;
-        NbdExport export = new(_options.ExportName, image.First, _options.ReadOnly, bitmap);
+        NbdExport export = new(_options.ExportName, image.First, _options.ReadOnly, bitmap)
+        {
+            Seat = new WriterSeat(_options.WritingConnections),
+        };
         if (await others.OpenAsync(image, export) is string wrong)
         {
             if (await StopInTimeAsync(server, others, image)) { await server.EndAsync(); }

@@ -2,13 +2,10 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Nbd;
 
-/// <summary>The state of an image on which a process may rely: that of its first read, or of its last write.</summary>
+/// <summary>The state of an image on which a connection may rely.</summary>
 internal sealed record SeenImage(bool HasWriters, ulong OwnerGeneration, ulong ClosedGeneration, ulong SizeGeneration)
 {
-    /// <summary>Total time since then for which the process has had no connection to the image.</summary>
-    public long AwayNanos { get; init; }
-
-    /// <summary>True if <see cref="OwnerGeneration"/> is from a failed attempt of this process. Its release changes
+    /// <summary>True if <see cref="OwnerGeneration"/> is from a failed attempt of this connection. Its release changes
     /// the closed generation at some later time.</summary>
     public bool IsOfUnusedGrant { get; init; }
 

@@ -13,12 +13,12 @@ internal sealed class ServedImage(ImageId id, ulong snapshot, ImageClient reader
 
     public ImageId Id => id;
     public ulong Snapshot => snapshot;
-    public NbdOrder Order { get; } = new();
+    public required WriterSeat Seat { get; set; }
 
-    /// <summary>Serves all processes but the writer.</summary>
+    /// <summary>Serves all connections but the writer.</summary>
     public ImageClient Reader => reader;
 
-    /// <summary>The client of the one process that owns the image, or is taking it. The monitors cannot keep a second
+    /// <summary>The client of the one use that owns the image, or is taking it. The monitors cannot keep a second
     /// one out: to them the whole server is one owner.</summary>
     public ImageClient? Writer { get; set; }
 

@@ -81,7 +81,7 @@ public sealed class DamageTests
         byte[] block = Prepare(cluster, 17 << 20);
         string leader = cluster.LeaderOf(Image, 17 << 20);
         Rot(cluster, leader, block);
-        using NbdServerProcess server = NbdServerProcess.Start(cluster, Image);
+        using NbdServerProcess server = NbdServerProcess.Start(cluster, Image, FioLoad.ServerOptions);
         using FioLoad load = FioLoad.Start(server.Uri, mib: 16, perSecond: 1000); // not where the block is
         string copy = Path.GetTempFileName();
         Shell.Run("nbdcopy", server.Uri, copy).Ok();
@@ -124,7 +124,7 @@ public sealed class DamageTests
             try
             {
                 cluster.UntilOsdsUp(3);
-                using NbdServerProcess server = NbdServerProcess.Start(cluster, Image);
+                using NbdServerProcess server = NbdServerProcess.Start(cluster, Image, FioLoad.ServerOptions);
                 using FioLoad load = FioLoad.Start(server.Uri, mib: 64, perSecond: 2_000);
                 Shell.Run("python3", "-c", ShutDown, folder).Ok();
                 Shell.Until("the OSD to end", () => !cluster.IsRunning("osd.1"));

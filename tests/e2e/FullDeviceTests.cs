@@ -58,7 +58,7 @@ public sealed class FullDeviceTests
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");
         cluster.Cli("image", "create", "vol/load", "--size", "64M").Ok();
         cluster.Cli("image", "create", "vol/fill", "--size", $"{ImageMib}M").Ok();
-        using NbdServerProcess server = NbdServerProcess.Start(cluster, "vol/load"),
+        using NbdServerProcess server = NbdServerProcess.Start(cluster, "vol/load", FioLoad.ServerOptions),
             filler = NbdServerProcess.Start(cluster, "vol/fill");
         using FioLoad load = FioLoad.Start(server.Uri, mib: 64, perSecond: 600, mayBeFull: true);
         SortedSet<int> written = Fill(cluster, filler);

@@ -25,7 +25,7 @@ public sealed class OfflineCheckTests(ITestOutputHelper output)
     {
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "8");
         cluster.Cli("image", "create", Image, "--size", $"{ImageMib}M").Ok();
-        using NbdServerProcess nbd = NbdServerProcess.Start(cluster, Image);
+        using NbdServerProcess nbd = NbdServerProcess.Start(cluster, Image, FioLoad.ServerOptions);
         using (FioLoad first = FioLoad.Start(nbd.Uri, ImageMib, Unlimited)) { _ = first.Finish(cluster); }
         using FioLoad load = FioLoad.Start(nbd.Uri, ImageMib, Unlimited);
         long moving = 0;

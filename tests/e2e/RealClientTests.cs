@@ -30,7 +30,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
     {
         string text = Shell.Run("nbdinfo", _cluster.NbdUri).Ok().Output;
         foreach (string ability in (string[])["can_trim: true", "can_zero: true", "can_fua: true", "can_flush: true",
-            "can_multi_conn: true", "is_read_only: false", "base:allocation"])
+            "can_multi_conn: false", "is_read_only: false", "base:allocation"])
         {
             Assert.Contains(ability, text, StringComparison.Ordinal);
         }
@@ -42,14 +42,14 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
 
     /// <summary>By default, and with connections that are dealt out to two cores.</summary>
     [NeedsTheory("nbdcopy")]
-    [InlineData("vol/nbdcopy", "0x0")]
-    [InlineData("vol/nbdcopy2", "0x3")]
-    public void Nbdcopy_brings_512_MiB_in_and_out_unchanged(string image, string cores)
+    [InlineData("vol/nbdcopy")]
+    [InlineData("vol/nbdcopy2", "--core-mask", "0x3", "--writing-connections", "4")]
+    public void Nbdcopy_brings_512_MiB_in_and_out_unchanged(string image, params string[] options)
     {
         using TemporaryFile source = TemporaryFile.Random(512L << 20), back = TemporaryFile.Empty();
         _cluster.Cli("image", "create", image, "--size", "512M").Ok();
-        using NbdServerProcess server = NbdServerProcess.Start(_cluster, image, "--core-mask", cores);
-        Shell.Run("nbdcopy", source.Path, server.Uri).Ok(); // by default on several connections, 64 requests on each
+        using NbdServerProcess server = NbdServerProcess.Start(_cluster, image, options);
+        Shell.Run("nbdcopy", source.Path, server.Uri).Ok();
         Shell.Run("nbdcopy", server.Uri, back.Path).Ok();
         Assert.Equal(source.Digest(), back.Digest());
     }
@@ -301,7 +301,8 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
     public void Two_connections_write_neighbouring_sectors_of_one_block(string image, string cores)
     {
         _cluster.Cli("image", "create", image, "--size", "16M").Ok();
-        using NbdServerProcess server = NbdServerProcess.Start(_cluster, image, "--core-mask", cores);
+        using NbdServerProcess server =
+            NbdServerProcess.Start(_cluster, image, "--core-mask", cores, "--writing-connections", "2");
         string even = "", odd = "", check = "";
         for (int sector = 0; sector < 64; sector += 2)
         {

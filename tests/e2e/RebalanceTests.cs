@@ -18,7 +18,7 @@ public sealed class RebalanceTests(ITestOutputHelper output)
     {
         using VstartCluster cluster = VstartCluster.Start("--size", "512M", "--pgs", "16");
         cluster.Cli("image", "create", Image, "--size", "64M").Ok();
-        using NbdServerProcess nbd = NbdServerProcess.Start(cluster, Image);
+        using NbdServerProcess nbd = NbdServerProcess.Start(cluster, Image, FioLoad.ServerOptions);
         using FioLoad load = FioLoad.Start(nbd.Uri, mib: 64, perSecond: 400);
         Shell.Fastblock("vstart", "--dir", cluster.Root, "--no-bench", "--detach", "--nbd-port", "0",
             "--osds", "4").Ok();
@@ -37,7 +37,7 @@ public sealed class RebalanceTests(ITestOutputHelper output)
         mon.Restart();
         cluster.UntilOsdsUp(4);
         cluster.Cli("image", "create", Image, "--size", "64M").Ok();
-        using NbdServerProcess nbd = NbdServerProcess.Start(cluster, Image);
+        using NbdServerProcess nbd = NbdServerProcess.Start(cluster, Image, FioLoad.ServerOptions);
         using FioLoad load = FioLoad.Start(nbd.Uri, mib: 64, perSecond: 400);
         Faults.Dead dead = cluster.KillHard("osd.2");
         Shell.Until("it to be put out", () => cluster.HealthCodes().Contains("OSD_OUT"));

@@ -32,7 +32,8 @@ public sealed class SharedProcessTests : IDisposable
     {
         Assert.Equal(3, Enumerable.Range(0, 6).Select(osd => ProcessOf($"osd.{osd}")).Distinct().Count());
         ProcessId shared = ProcessOf("osd.0"), neighbour = _cluster.ProcessOf("osd.0");
-        using FioLoad load = FioLoad.Start(_cluster.NbdUri, 64, 300);
+        using NbdServerProcess nbd = StartExport();
+        using FioLoad load = FioLoad.Start(nbd.Uri, 64, 300);
         int files = FilesOf(shared);
         foreach (int signal in (int[])[ChildProcess.SIGTERM, ChildProcess.SIGKILL])
         {
@@ -53,6 +54,7 @@ public sealed class SharedProcessTests : IDisposable
         Assert.Equal((shared, neighbour), (ProcessOf("osd.1"), _cluster.ProcessOf("osd.0")));
         Shell.Until("the rings and devices of ended OSDs to be closed", () => FilesOf(shared) <= files);
         _ = load.Finish(_cluster);
+        nbd.Process.Kill(); // without a cluster it would be slow to stop
         _cluster.Stop();
         Shell.Until("the process to end with its last OSD", () => !ChildProcess.IsAlive(shared));
     }
@@ -60,7 +62,8 @@ public sealed class SharedProcessTests : IDisposable
     [Needs("fio")]
     public void Osds_come_back_after_a_crash_and_move_to_a_new_executable_one_by_one()
     {
-        using FioLoad load = FioLoad.Start(_cluster.NbdUri, 64, 300);
+        using NbdServerProcess nbd = StartExport();
+        using FioLoad load = FioLoad.Start(nbd.Uri, 64, 300);
         Restart("osd.2", () => Assert.True(ChildProcess.TrySignal(ProcessOf("osd.2"), ChildProcess.SIGKILL)));
         Assert.Matches("the shared process [0-9]+ has died", LogOf("osd.2"));
         Shell.Until("its neighbour to run alone, too", () =>
@@ -262,6 +265,12 @@ public sealed class SharedProcessTests : IDisposable
             _ = Shell.Run("umount", "--lazy", mount.File(""));
             server.Kill();
         }
+    }
+
+    private NbdServerProcess StartExport()
+    {
+        _cluster.Cli("image", "create", "vol/load", "--size", "64M").Ok();
+        return NbdServerProcess.Start(_cluster, "vol/load", FioLoad.ServerOptions);
     }
 
     /// <summary>Counts descriptors, except those that come and go.</summary>

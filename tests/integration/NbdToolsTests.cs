@@ -40,7 +40,7 @@ public sealed class NbdToolsTests : IDisposable
         _source = source!;
         Reactor reactor = new(0, BootClock.Instance, new Prng(1), _source, _buffers);
         _image = new MemoryImage(reactor, ImageBytes);
-        NbdServer server = new(reactor, Log.Silent(BootClock.Instance)) { Order = new NbdOrder() };
+        NbdServer server = new(reactor, Log.Silent(BootClock.Instance));
         _socket = _directory.File("nbd.sock");
         Assert.Equal(Errno.None, server.Listen(StreamAddress.OfUnix(_socket), out _));
         Assert.Equal(Errno.None,
@@ -80,7 +80,7 @@ public sealed class NbdToolsTests : IDisposable
         string info = Tool("nbdinfo", $"\"nbd://127.0.0.1:{_port}/vol/demo\"");
         Assert.Contains("export-size: 67108864", info, StringComparison.Ordinal);
         Assert.Contains("base:allocation", info, StringComparison.Ordinal);
-        Assert.Contains("can_multi_conn: true", info, StringComparison.Ordinal);
+        Assert.Contains("can_multi_conn: false", info, StringComparison.Ordinal);
         Assert.Contains("vol/demo", Tool("nbdinfo", $"--list \"nbd://127.0.0.1:{_port}/\""), StringComparison.Ordinal);
         Assert.Contains("hole,zero", Tool("nbdinfo", $"--map \"{Uri}\""), StringComparison.Ordinal);
     }
@@ -115,14 +115,14 @@ public sealed class NbdToolsTests : IDisposable
     }
 
     [NeedsTheory("fio")]
-    [InlineData("--bs=4k --iodepth=32")]
-    [InlineData("--bs=512 --iodepth=16")]
-    [InlineData("--bsrange=512-64k --blockalign=512 --iodepth=16")]
-    [InlineData("--bs=4k --iodepth=8 --numjobs=2 --offset_increment=8m")]
+    [InlineData("--bs=4k --iodepth=32 --name=t")]
+    [InlineData("--bs=512 --iodepth=16 --name=t")]
+    [InlineData("--bsrange=512-64k --blockalign=512 --iodepth=16 --name=t")]
+    [InlineData("--bs=4k --iodepth=8 --name=first --name=second --stonewall --offset=8m")]
     public void Fio_verifies_what_it_wrote(string options)
     {
         _ = Tool("fio",
-            $"--name=t --ioengine=nbd \"--uri={Uri}\" --rw=randwrite --size=8m --verify=crc32c --verify_fatal=1 "
+            $"--ioengine=nbd \"--uri={Uri}\" --rw=randwrite --size=8m --verify=crc32c --verify_fatal=1 "
             + $"--verify_state_save=0 --norandommap=0 {options}");
     }
 

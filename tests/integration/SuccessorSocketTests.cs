@@ -13,8 +13,8 @@ using Xunit;
 
 namespace Fastblock.Tests.Integration;
 
-/// <summary>Goal: with the kernel's TCP, an NBD server tells a live client from a dead one whose end is behind a full
-/// socket. The client has filled that socket with writes, while the image is stuck.</summary>
+/// <summary>Goal: with the kernel's TCP, the successor of a client whose end is behind a full socket writes last. That
+/// client has filled its socket with writes, while the image is stuck.</summary>
 [Collection("kernel")]
 public sealed class SuccessorSocketTests : IDisposable
 {
@@ -23,17 +23,19 @@ public sealed class SuccessorSocketTests : IDisposable
     private readonly UringRig _rig = new(classes: [(4096, 1024), (65536, 16)]);
     private readonly MemoryImage _image;
     private readonly NbdServer _server;
-    private readonly Socket _old, _next;
-    private readonly int _wholeWrites;
+    private readonly Socket _old;
+    private readonly int _port;
 
     public SuccessorSocketTests()
     {
         _image = new MemoryImage(_rig.Reactor, Blocks * Bytes) { IsStuck = true };
-        _server = new NbdServer(_rig.Reactor, Log.Silent(BootClock.Instance)) { Order = new NbdOrder() };
+        _server = new NbdServer(_rig.Reactor, Log.Silent(BootClock.Instance));
         Assert.Equal(Errno.None,
             _server.Listen(StreamAddress.OfInternet(new NetAddress(IPAddress.Loopback, 0)), out StreamAddress bound));
         _server.Open(new NbdExport("vol/demo", _image, readOnly: false));
-        (_old, _next) = (Connect(bound.Internet!.Port), Connect(bound.Internet.Port));
+        _port = bound.Internet!.Port;
+        _old = Connect();
+        _ = Receive(_old, 10);
         byte[] writes = [.. Enumerable.Range(0, Blocks).SelectMany(block => Write(block, 1))];
         int sent = 0;
         _old.Blocking = false;
@@ -43,37 +45,33 @@ public sealed class SuccessorSocketTests : IDisposable
             sent += taken;
             return taken == 0 && _image.Pending == NbdLimits.MaxRequests;
         });
-        _wholeWrites = sent / (NbdWire.RequestBytes + Bytes);
-        Assert.True(_wholeWrites > Unread);
+        Assert.True(sent / (NbdWire.RequestBytes + Bytes) > Unread);
     }
 
     [Fact]
     public void The_writes_of_a_dead_client_land_before_those_of_its_successor_or_never()
     {
         _old.Close();
-        _ = _next.Send([.. Write(Unread, 2), .. Write(0, 2)]);
-        _rig.Until(() => _image.Abandoned == NbdLimits.MaxRequests); // the probe has caused a reset
-        Assert.Equal(NbdLimits.MaxRequests + 1, _image.Submitted);
         Release();
-        _ = Receive(_next, 2 * ReplyBytes);
-        _rig.Until(() => _server.Connections == 1);
+        bool hasWritten = false;
+        // A slow machine may take longer for the old writes than a handshake waits.
+        for (int attempt = 0; attempt < 20 && !hasWritten; attempt++)
+        {
+            using Socket next = Connect();
+            _ = next.Send([.. Write(Unread, 2), .. Write(0, 2)]);
+            bool isReadOnly = (Receive(next, 10)[^1] & NbdWire.FLAG_READ_ONLY) != 0;
+            NbdReplies replies = new NbdReplies().Parse(Receive(next, 2 * ReplyBytes));
+            uint expected = isReadOnly ? NbdError.EPERM : NbdError.None;
+            Assert.Equal([expected, expected], replies.Errors.Values);
+            hasWritten = !isReadOnly;
+        }
+        _rig.Until(() => _server.Connections == 0);
         Assert.Equal((2, 2), (_image.Data[0], _image.Data[Unread * Bytes]));
-    }
-
-    [Fact]
-    public void A_live_client_is_passed_and_gets_all_its_answers()
-    {
-        _ = _next.Send([.. Write(Unread, 2), .. Write(0, 2)]);
-        _rig.Until(() => _image.Submitted == NbdLimits.MaxRequests + 2);
-        Release();
-        NbdReplies replies = new NbdReplies().Parse(Receive(_old, _wholeWrites * ReplyBytes));
-        Assert.Equal(_wholeWrites, replies.Errors.Values.Count(error => error == NbdError.None));
     }
 
     public void Dispose()
     {
         _old.Dispose();
-        _next.Dispose();
         _rig.Dispose();
         _server.Dispose();
     }
@@ -84,13 +82,13 @@ public sealed class SuccessorSocketTests : IDisposable
         .. Enumerable.Repeat(value, Bytes),
     ];
 
-    private Socket Connect(int port)
+    private Socket Connect()
     {
         Socket client = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         client.SendBufferSize = 1 << 20;
-        client.Connect(IPAddress.Loopback, port);
+        client.Connect(IPAddress.Loopback, _port);
         _ = client.Send([0, 0, 0, 3, .. NbdBench.OptionBytes(NbdWire.OPT_EXPORT_NAME, [])]);
-        _ = Receive(client, 18 + 10);
+        _ = Receive(client, 18);
         return client;
     }
 

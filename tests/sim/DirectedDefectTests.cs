@@ -86,7 +86,7 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
                 new UnreadableEntryTests().A_new_entry_that_no_follower_has_is_dropped();
                 break;
             case SabotageKind.UnreadWritesPassed or SabotageKind.DeadWritesPassed:
-                new TakeoverTests().No_block_that_a_successor_has_used_is_changed_by_a_dead_client(isTcp: true);
+                new TakeoverTests().No_block_that_a_successor_has_written_is_changed_by_a_dead_client();
                 break;
             default: throw new ArgumentOutOfRangeException(nameof(defect));
         }

@@ -164,10 +164,10 @@ class Cluster:
         if self.lab:
             subprocess.run(["sh", NETLAB, "heal", self.lab], check=True)
 
-    def start_nbd(self, name, image):
+    def start_nbd(self, name, image, *options):
         """An export on a unix socket; returns the URI."""
         sock = self.path(name + ".sock")
-        self.start(name, "nbd", image, "--listen", sock, "--take-over", "--metrics", f"{self.address(name)}:0")
+        self.start(name, "nbd", image, "--listen", sock, "--take-over", "--metrics", f"{self.address(name)}:0", *options)
         self.until(lambda: os.path.exists(sock), f"the export of {image}")
         return f"nbd+unix:///{image}?socket={sock}"
 

@@ -23,7 +23,7 @@ from pathlib import Path
 from cluster import BINARY, Cluster
 from guests import Guest
 from snapshot_costs import iops, make, running, waits
-from verified import Load
+from verified import FOR_LOAD, Load
 
 MIB = 1 << 20
 PATIENCE_SECONDS = 1200
@@ -98,7 +98,7 @@ def life(pgs: int, has_host: bool) -> None:
         guest = start_host(stack, cluster, "vol/disk") if has_host else None
         loads = []
         for name in "base", "clone":
-            cluster.start_nbd(name, f"vol/{name}")
+            cluster.start_nbd(name, f"vol/{name}", FOR_LOAD)
             loads.append(Load(cluster.path(f"{name}.sock"), 64 * MIB, 0.5))
         snapshots = Snapshots(cluster, ["vol/base", "vol/clone", "vol/disk"])
         snapshots.after("the start")

@@ -19,7 +19,7 @@ import time
 from typing import Any, Callable, NamedTuple
 
 from cluster import BINARY, HERE, Cluster
-from verified import Load
+from verified import FOR_LOAD, Load
 
 IMAGE_MIB = 128
 VICTIM = "osd.0"
@@ -174,7 +174,7 @@ def try_row(row: Row, writer_mib: float) -> bool:
     try:
         if not lab.lab:
             raise SystemExit("needs root, ip and nft")
-        lab.start_nbd("nbd", "vol/load")
+        lab.start_nbd("nbd", "vol/load", FOR_LOAD)
         load = Load(lab.path("nbd.sock"), IMAGE_MIB << 20, writer_mib)
         time.sleep(12)
         began = time.monotonic()

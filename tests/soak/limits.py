@@ -174,7 +174,8 @@ def nbd(cluster: Cluster) -> Iterator[Rig]:
         if done.returncode != 0:
             raise RuntimeError(f"{line}: {done.stderr}")
         return done.stdout
-    yield Rig(cluster, "nbd", shell, f"--ioengine=nbd --uri='{cluster.start_nbd('nbd', 'vol/a')}'")
+    uri = cluster.start_nbd("nbd", "vol/a", "--writing-connections=2")  # or a reader beside a writer would start late
+    yield Rig(cluster, "nbd", shell, f"--ioengine=nbd --uri='{uri}'")
     cluster.stop("nbd")
 
 

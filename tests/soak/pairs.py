@@ -106,9 +106,9 @@ class Site:
         host.until(f"test -S {image}.sock")
         return f"{host.folder}/{image}.sock"
 
-    def create(self, image: str, size: str) -> str:
+    def create(self, image: str, size: str, options: str = "") -> str:
         self.guest.ok(f"fastblock image create vol/{image} --size {size}")
-        return self.serve(self.guest, image)
+        return self.serve(self.guest, image, options)
 
     def net(self, verb: str, *hosts: Namespace) -> None:
         subprocess.run(["sh", NETLAB, verb, self.lab, *(host.name for host in hosts)], check=True)
@@ -148,7 +148,7 @@ class Site:
 def under_load(site: Site) -> Iterator[Registers]:
     """Each storage host has a reader, which would meet a deposed leader there."""
     registers, every = Registers(), range(Registers.COUNT)
-    path = site.create("numbers", "128M")
+    path = site.create("numbers", "128M", "--writing-connections 8" if site.client == "fastblock" else "")
     readers = [path, *(site.serve(host, "numbers", "--read-only") for host in site.hosts[:2])]
     jobs = [(registers.write, path, every[n::4]) for n in range(4)] + [(registers.read, one, every) for one in readers]
     threads = [threading.Thread(target=registers.work, args=job, daemon=True) for job in jobs]

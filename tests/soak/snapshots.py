@@ -19,7 +19,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import BINARY, HERE, Cluster
-from verified import BLOCK, Connection, Load
+from verified import BLOCK, FOR_LOAD, Connection, Load
 
 IMAGE_BYTES = 32 << 20
 
@@ -72,7 +72,7 @@ def take_and_check(cluster: Cluster, load: Load, snapshot: str) -> tuple[float, 
 
 def under_kills(cluster: Cluster, count: int) -> None:
     cluster.cli("image", "create", "vol/busy", "--size", str(IMAGE_BYTES))
-    cluster.start_nbd("nbd", "vol/busy")
+    cluster.start_nbd("nbd", "vol/busy", FOR_LOAD)
     load = Load(cluster.path("nbd.sock"), IMAGE_BYTES, writer_mib=2)
     is_over = threading.Event()
     with ThreadPoolExecutor() as threads:

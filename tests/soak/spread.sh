@@ -142,7 +142,7 @@ serve mon "metrics at" mon --device "$folder/mon"
 for i in 0 1 2; do serve osd.$i "is up at" osd --device mem:8G --core-mask "$(mask $i)"; done
 ask pool create vol --failure-domain osd
 ask image create vol/busy --size 4G
-serve nbd "metrics at" nbd vol/busy --listen "$folder/nbd" --core-mask "$(mask 3)"
+serve nbd "metrics at" nbd vol/busy --listen "$folder/nbd" --writing-connections "$connections" --core-mask "$(mask 3)"
 
 uneven=
 for phase in write read; do

@@ -7,6 +7,7 @@ import threading
 import time
 
 BLOCK = 4096
+FOR_LOAD = "--writing-connections=16"  # the server's option for a Load, whose workers have a connection each
 
 
 class Connection:

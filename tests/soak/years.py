@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cluster import BINARY, HERE, NETLAB
-from verified import Load
+from verified import FOR_LOAD, Load
 
 MANUAL = os.path.join(HERE, "..", "..", "docs", "operate")
 IMAGE_BYTES = 32 << 20
@@ -165,7 +165,7 @@ class Years:
         self.admin("pool create vol --replicas 1 --pgs 8 --failure-domain osd")
         self.admin(f"image create vol/vm1 --size {IMAGE_BYTES}")
         self.admin(manual("access", "auth add vm1 --write vol/vm1"))
-        self.desk.serve("nbd vol/vm1 --socket nbd.sock --key vm1.key", "nbd.log")
+        self.desk.serve(f"nbd vol/vm1 --socket nbd.sock --key vm1.key {FOR_LOAD}", "nbd.log")
         until("the export", lambda: os.path.exists(self.desk.path("nbd.sock")))
         return Load(self.desk.path("nbd.sock"), IMAGE_BYTES, writer_mib=1)
 

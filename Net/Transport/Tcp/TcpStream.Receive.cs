@@ -41,9 +41,6 @@ internal sealed unsafe partial class TcpStream
         }
     }
 
-    /// <summary>Null for unix sockets and ended connections. Any thread may ask.</summary>
-    public TcpProgress? Progress => IsOpen ? TcpProgress.Of(_fd) : null;
-
     private bool IsWide => _pool == _streams.WideStaging;
 
     /// <summary>Directs the next unconsumed bytes to <paramref name="buffer"/>; OnFilled follows. Must be called from

@@ -26,6 +26,9 @@ internal sealed class FioLoad : IDisposable
     /// <summary>How long a test waits at most for the last round, and seldom sees fio start.</summary>
     private const int RoundSeconds = 4;
 
+    /// <summary>Options that the export needs: each object is written over a connection of its own.</summary>
+    public static readonly string[] ServerOptions = ["--writing-connections", "256"];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("fbl").FullName;
     private readonly CancellationTokenSource _end = new();
     private readonly List<(string Name, long Millis)> _phases = [];

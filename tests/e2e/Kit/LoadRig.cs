@@ -20,7 +20,7 @@ internal sealed class LoadRig : IDisposable
     {
         _cluster = cluster;
         cluster.Cli("image", "create", image, "--size", "64M").Ok();
-        _nbd = NbdServerProcess.Start(cluster, image);
+        _nbd = NbdServerProcess.Start(cluster, image, FioLoad.ServerOptions);
         _load = FioLoad.Start(_nbd.Uri, mib: 64, perSecond);
         Phase("at rest");
         LetRun(seconds: 1);

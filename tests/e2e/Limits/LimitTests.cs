@@ -46,7 +46,7 @@ public sealed class LimitTests : IDisposable
             Assert.Contains("weight 3", Cli("events").Ok().Output, StringComparison.Ordinal);
             writer = Shell.Start("qemu-io", "-f", "raw", "-c", "write 0 8M", nbd.Uri); // 34 minutes at that rate
             UntilSays("top --once", "throttled");
-            Shell.Run("qemu-io", "-f", "raw", "-c", "read 0 16M", nbd.Uri).Ok();
+            Shell.Run("qemu-io", "-r", "-f", "raw", "-c", "read 0 16M", nbd.Uri).Ok();
         }
         using (writer)
         {

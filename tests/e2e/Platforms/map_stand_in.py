@@ -84,9 +84,8 @@ class Export:
 
     def renew(self) -> None:
         """Only a new connection learns a new size."""
-        old = self.link
+        self.link.close()  # first, since only one connection writes
         self.link, self.size = self._connect()
-        old.close()
 
     def ask(self, request: bytes, answer_bytes: int) -> bytes:
         self.link.sendall(request)

@@ -22,20 +22,19 @@ internal sealed class AllBench : INbdServer
     private readonly ExportContext _context;
     private ulong _epoch = 100;
 
-    public AllBench()
+    public AllBench(int writingConnections = 1)
     {
         _context = new ExportContext(_client.Links, Log.Silent(_client.Clock), 10 * Units.NanosPerSecond)
         {
             ListSnapshots = ListAsync,
+            WritingConnections = writingConnections,
         };
         Images = new ImageTable(_context);
         Zeros = Reactor.Buffers.TryRent(65536)!;
     }
 
     public FakeCluster Cluster => _client.Cluster;
-    public long StartTicks { get; set; }
-    public bool IsProxied { get; set; }
-    public ImageTable Images { get; private set; }
+    public ImageTable Images { get; }
     public Reactor Reactor => _client.Reactor;
     public NbdExport? Export => null;
     public ByteBudget Budget { get; } = new(12 << 20, NbdLimits.GuaranteedBytes);
@@ -43,7 +42,6 @@ internal sealed class AllBench : INbdServer
     public NbdStats Stats { get; } = new();
     public NbdTls? Tls => null;
     public NbdStrangers? Strangers => null;
-    public NbdOrder? Order => null;
     public Log Log => Log.Silent(_client.Clock);
     public PooledBuffer Zeros { get; }
 
@@ -58,10 +56,9 @@ internal sealed class AllBench : INbdServer
     }
 
     /// <summary>Connects, and agrees on structured replies.</summary>
-    public FakeStream Connect(int pid = 1)
+    public FakeStream Connect()
     {
-        NbdPeer peer = new(pid, StartTicks, IsProxied);
-        NbdConnection connection = new(this, new ExportFinder(_context, Images, peer));
+        NbdConnection connection = new(this, new ExportFinder(_context, Images, pid: 1));
         FakeStream stream = new(connection);
         _open.Add((connection, stream));
         connection.Start(stream);
@@ -70,9 +67,9 @@ internal sealed class AllBench : INbdServer
         return stream;
     }
 
-    public FakeStream Open(int pid = 1, string name = "vol/demo")
+    public FakeStream Open(string name = "vol/demo")
     {
-        FakeStream stream = Connect(pid);
+        FakeStream stream = Connect();
         Assert.Equal(NbdWire.REP_ACK, Ask(stream, NbdWire.OPT_GO, NbdBench.GoData(name)).Last);
         return stream;
     }
@@ -142,12 +139,6 @@ internal sealed class AllBench : INbdServer
         for (int i = 0; i < 100 && _open.Count > 0; i++) { Pump(); }
         Pump();
         Assert.Equal((0, 0, 0L, 1), (_open.Count, Images.Count, Budget.UnderWayBytes, Reactor.Buffers.Outstanding));
-    }
-
-    public void Restart()
-    {
-        Stop();
-        (_context.IsStopping, Images) = (false, new ImageTable(_context));
     }
 
     private async ReactorTask<ControlReply> ListAsync(ImageId image, long timeoutNanos)

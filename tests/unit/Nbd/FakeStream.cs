@@ -4,7 +4,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 using Fastblock.Net.Transport;
-using Fastblock.Net.Transport.Tcp;
 
 namespace Fastblock.Tests.Unit.Nbd;
 
@@ -30,9 +29,6 @@ internal sealed class FakeStream(IByteStreamHandler handler) : IByteStream
     public bool IsIdle { get; set; }
 
     public bool IsPeerGone { get; set; }
-
-    /// <summary>Null = a unix socket.</summary>
-    public TcpProgress? Progress { get; set; }
 
     /// <summary>Largest number of bytes delivered at once; 1 = byte by byte.</summary>
     public int Grain { get; set; } = 32768;

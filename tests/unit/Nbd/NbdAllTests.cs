@@ -12,7 +12,7 @@ using static Fastblock.Roles.Nbd.NbdWire;
 
 namespace Fastblock.Tests.Unit.Nbd;
 
-/// <summary>Goal: `nbd --all` lets one process write to a free image, and leaves nothing open.</summary>
+/// <summary>Goal: `nbd --all` lets one connection write to a free image, and leaves nothing open.</summary>
 public sealed class NbdAllTests
 {
     private readonly AllBench _bench = new();
@@ -20,54 +20,77 @@ public sealed class NbdAllTests
     private FakeCluster Cluster => _bench.Cluster;
 
     [Theory]
-    [InlineData(1, 1, None)]
-    [InlineData(1, 2, EPERM)]
-    [InlineData(0, 0, EPERM)]
-    public void Only_the_connections_of_one_process_write_together(int first, int second, uint error)
+    [InlineData(1, EPERM)]
+    [InlineData(2, None)]
+    public void Two_connections_write_together_only_if_that_is_allowed(int allowed, uint error)
     {
-        FakeStream a = _bench.Open(first), b = _bench.Open(second);
-        Assert.False(Cluster.IsOwnerAlive);
+        AllBench bench = new(allowed);
+        FakeStream a = bench.Open(), b = bench.Open();
+        Assert.Equal(allowed > 1, (a.Sent[^22] & (FLAG_CAN_MULTI_CONN >> 8)) != 0);
+        Assert.False(bench.Cluster.IsOwnerAlive);
         AllBench.Begin(a, CMD_WRITE, fill: 7);
-        _bench.Pump(1);
-        Cluster.IsOwnerAlive = false; // the monitors would grant the image to this server again
-        Assert.Equal(error, _bench.Run(b, CMD_WRITE, fill: 8));
-        Assert.Equal(None, _bench.Run(b, CMD_READ));
-        Assert.Equal((error == None ? 8 : 7, 1UL), (Cluster.Data[0], Cluster.LastGeneration));
-        _bench.Stop();
+        bench.Pump(1);
+        bench.Cluster.IsOwnerAlive = false; // the monitors would grant the image to this server again
+        Assert.Equal(error, bench.Run(b, CMD_WRITE, fill: 8));
+        Assert.Equal(None, bench.Run(b, CMD_READ));
+        Assert.Equal((error == None ? 8 : 7, 1UL), (bench.Cluster.Data[0], bench.Cluster.LastGeneration));
+        bench.Stop();
     }
 
     [Fact]
     public void The_image_is_free_when_the_socket_of_its_writer_closes_and_a_refusal_lasts()
     {
-        FakeStream writer = _bench.Open(1), refused = _bench.Open(2), next = _bench.Open(3);
+        FakeStream writer = _bench.Open(), refused = _bench.Open(), idle = _bench.Open();
         Assert.Equal(None, _bench.Run(writer, CMD_WRITE));
         Assert.Equal(EPERM, _bench.Run(refused, CMD_TRIM));
         AllBench.Begin(writer, CMD_DISC);
         for (int i = 0; i < 100 && !writer.IsClosed; i++) { _bench.Pump(1); }
         Assert.Equal((true, 1, true), (writer.IsClosed, Cluster.Releases, Cluster.WereAllClosed));
         Assert.Equal(EPERM, _bench.Run(refused, CMD_WRITE));
-        Assert.Equal(None, _bench.Run(next, CMD_WRITE));
+        Assert.Equal(EPERM, _bench.Run(idle, CMD_WRITE));
+        Assert.Equal(None, _bench.Run(_bench.Open(), CMD_WRITE));
         _bench.Stop();
     }
 
     [Fact]
-    public void The_unread_write_of_a_dead_tool_does_not_follow_the_read_of_another()
+    public void A_handshake_beside_a_writer_gets_a_read_only_export_with_its_contexts()
     {
-        FakeStream writer = _bench.Open(1), reader = _bench.Open(2);
-        Assert.Equal(None, _bench.Run(writer, CMD_WRITE, fill: 7));
-        writer.IsPeerGone = true;
-        Assert.Equal(None, _bench.Run(reader, CMD_READ));
-        Assert.Equal((ESHUTDOWN, 7), (_bench.Run(writer, CMD_WRITE, fill: 8), Cluster.Data[0]));
+        Assert.Equal(None, _bench.Run(_bench.Open(), CMD_WRITE));
+        FakeStream reader = _bench.Connect();
+        _bench.Ask(reader, OPT_SET_META_CONTEXT, NbdBench.Context("vol/demo", "base:allocation"));
+        _bench.Ask(reader, OPT_GO, NbdBench.GoData("vol/demo"));
+        Assert.Empty(reader.Sent);
+        _bench.Skip(NbdLimits.WriterNanos);
+        Assert.NotEqual(0, reader.Sent[^21] & FLAG_READ_ONLY);
+        Assert.Equal((None, EPERM), (_bench.Run(reader, CMD_BLOCK_STATUS), _bench.Run(reader, CMD_WRITE)));
         _bench.Stop();
     }
 
     [Fact]
-    public void The_next_writer_waits_for_one_that_is_leaving()
+    public void A_handshake_that_has_waited_for_the_writer_knows_the_image_as_that_one_left_it()
     {
-        FakeStream writer = _bench.Open(1), next = _bench.Open(2);
+        FakeStream writer = _bench.Open(), next = _bench.Connect();
         Assert.Equal(None, _bench.Run(writer, CMD_WRITE));
+        _bench.Change(image => image with { Owned = true, OwnerGeneration = Cluster.LastGeneration });
+        _bench.Ask(next, OPT_GO, NbdBench.GoData("vol/demo"));
+        Assert.Empty(next.Sent);
         writer.HangUp();
-        Assert.Equal(None, _bench.Run(next, CMD_WRITE));
+        _bench.Change(image => image with { Owned = false });
+        _bench.Pump();
+        Assert.Equal((None, None), (_bench.Run(next, CMD_READ), _bench.Run(next, CMD_WRITE)));
+        _bench.Stop();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_delayed_first_write_does_not_follow_those_of_another_server(bool wasOwnerBefore)
+    {
+        _bench.Change(image => image with { Owned = wasOwnerBefore, OwnerGeneration = wasOwnerBefore ? 5UL : 4 });
+        FakeStream late = _bench.Open();
+        Cluster.LastGeneration = 5;
+        _bench.Change(image => image with { Owned = false, OwnerGeneration = 5 });
+        Assert.Equal((EPERM, 0), (_bench.Run(late, CMD_WRITE), Cluster.Data[0]));
         _bench.Stop();
     }
 
@@ -76,11 +99,11 @@ public sealed class NbdAllTests
     [InlineData("a writer since", EPERM)]
     [InlineData("a writer then", EPERM)]
     [InlineData("a cut", EPERM)]
-    public void A_process_does_not_write_on_outdated_reads(string cause, uint error)
+    public void A_connection_does_not_write_on_outdated_reads(string cause, uint error)
     {
         _bench.Change(image => image with { Owned = cause == "a writer then" });
-        FakeStream reading = _bench.Open(), writing = _bench.Open();
-        Assert.Equal(None, _bench.Run(reading, CMD_READ));
+        FakeStream writing = _bench.Open();
+        Assert.Equal(None, _bench.Run(writing, CMD_READ));
         Cluster.LastGeneration = 5;
         _bench.Change(image => cause == "a cut" ? image.CutTo(4096)
             : image with { Owned = false, OwnerGeneration = cause == "a writer since" ? 5UL : 0 });
@@ -89,73 +112,15 @@ public sealed class NbdAllTests
         _bench.Stop();
     }
 
-    /// <summary>A proxy that the server does not know lets both write: a known limit.</summary>
     [Theory]
-    [InlineData(true, EPERM)]
-    [InlineData(false, None)]
-    public void Each_connection_of_a_known_proxy_is_a_tool_of_its_own(bool isKnown, uint error)
-    {
-        _bench.IsProxied = isKnown;
-        FakeStream one = _bench.Open(), other = _bench.Open();
-        Assert.Equal(isKnown, (one.Sent[^22] & (FLAG_CAN_MULTI_CONN >> 8)) == 0);
-        Assert.Equal((None, error), (_bench.Run(one, CMD_WRITE), _bench.Run(other, CMD_WRITE)));
-        _bench.Stop();
-    }
-
-    /// <summary>The last two cases show a known limit.</summary>
-    [Theory]
-    [InlineData(CMD_READ, "a writer", EPERM)]
-    [InlineData(CMD_WRITE, "a writer", EPERM)]
-    [InlineData(CMD_READ, "no writer", None)]
-    [InlineData(CMD_WRITE, "no writer", None)]
-    [InlineData(CMD_READ, "a goodbye", None)]
-    [InlineData(CMD_READ, "a new process", None)]
-    [InlineData(CMD_READ, "a restart", None)]
-    [InlineData(CMD_READ, "a proxy", None)]
-    public void A_process_whose_connection_broke_writes_over_no_unseen_change(ushort first, string between, uint error)
-    {
-        _bench.IsProxied = between == "a proxy";
-        FakeStream broken = _bench.Open();
-        Assert.Equal(None, _bench.Run(broken, first));
-        if (between == "a goodbye") { AllBench.Begin(broken, CMD_DISC); } else { broken.HangUp(); }
-        _bench.Pump();
-        if (between == "a restart") { _bench.Restart(); }
-        if (between == "a new process") { _bench.StartTicks++; }
-        if (between != "no writer") { Cluster.LastGeneration++; }
-        _bench.Change(image => image with { OwnerGeneration = Cluster.LastGeneration });
-        _bench.Open().HangUp(); // an attempt that breaks off, too
-        _bench.Pump();
-        FakeStream again = _bench.Open();
-        Assert.Equal((None, error), (_bench.Run(again, CMD_READ), _bench.Run(again, CMD_WRITE)));
-        _bench.Stop();
-    }
-
-    [Fact]
-    public void A_daemon_that_never_says_goodbye_writes_again_after_some_time_despite_its_retries()
-    {
-        FakeStream stream = _bench.Open();
-        Assert.Equal(None, _bench.Run(stream, CMD_READ));
-        _bench.Change(image => image with { OwnerGeneration = ++Cluster.LastGeneration });
-        foreach (uint error in (uint[])[EPERM, None])
-        {
-            stream.HangUp();
-            _bench.Pump();
-            _bench.Skip(NbdLimits.MaxAwayNanos / 2);
-            stream = _bench.Open();
-            Assert.Equal(error, _bench.Run(stream, CMD_WRITE));
-        }
-        _bench.Stop();
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void Contexts_hold_for_an_unseen_process_and_after_a_look_at_another_export(int pid)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Contexts_hold_also_after_a_look_at_another_export(bool looks)
     {
         AddSnapshots("a");
-        FakeStream stream = _bench.Connect(pid);
+        FakeStream stream = _bench.Connect();
         _bench.Ask(stream, OPT_SET_META_CONTEXT, NbdBench.Context("vol/demo", "base:allocation"));
-        if (pid != 0) { _bench.Ask(stream, OPT_INFO, NbdBench.GoData("vol/demo@a")); }
+        if (looks) { _bench.Ask(stream, OPT_INFO, NbdBench.GoData("vol/demo@a")); }
         _bench.Ask(stream, OPT_GO, NbdBench.GoData("vol/demo"));
         Assert.Equal(None, _bench.Run(stream, CMD_BLOCK_STATUS));
         _bench.Stop();
@@ -205,14 +170,14 @@ public sealed class NbdAllTests
     }
 
     [Fact]
-    public void A_fenced_process_never_writes_again_but_another_may()
+    public void A_fenced_connection_never_writes_again_but_another_may()
     {
-        FakeStream fenced = _bench.Open(1);
+        FakeStream fenced = _bench.Open();
         Assert.Equal(None, _bench.Run(fenced, CMD_WRITE));
         (Cluster.LastGeneration, Cluster.IsOwnerAlive) = (5, false);
         _bench.Change(image => image with { OwnerGeneration = 5 });
         Assert.Equal(ESHUTDOWN, _bench.Run(fenced, CMD_WRITE));
-        Assert.Equal(None, _bench.Run(_bench.Open(2), CMD_WRITE));
+        Assert.Equal(None, _bench.Run(_bench.Open(), CMD_WRITE));
         _bench.Stop();
     }
 
@@ -226,7 +191,7 @@ public sealed class NbdAllTests
         _bench.Pump();
         Assert.InRange(_bench.Images.Outstanding, 32, 64); // the pool has 128 of that size, and 170 in all
         (Cluster.Script, Cluster.IsOwnerAlive) = (null, false);
-        Assert.Equal(None, _bench.Run(_bench.Open(2, "vol/other"), CMD_WRITE));
+        Assert.Equal(None, _bench.Run(_bench.Open("vol/other"), CMD_WRITE));
         _bench.Stop();
         Assert.Equal(2, Cluster.Releases);
     }

@@ -19,13 +19,14 @@ internal sealed class NbdBench : INbdServer, ILogOutput
     public const int ImageBytes = 40 << 20;
     private readonly List<(NbdConnection Connection, FakeStream Stream)> _all = [];
 
-    public NbdBench(bool readOnly = false, long budgetBytes = 48 << 20, DirtyBitmap? bitmap = null)
+    public NbdBench(bool readOnly = false, long budgetBytes = 48 << 20, DirtyBitmap? bitmap = null,
+        WriterSeat? seat = null)
     {
         Reactor = new Reactor(0, Clock, new Prng(1), new NullEventSource(),
             TestBuffers.NewPool([(4096, 600), (65536, 1800), (512 * 1024, 80)], poison: true));
         Log = new Log("nbd", Clock, this);
         Image = new MemoryImage(Reactor, ImageBytes, readOnly);
-        Export = new NbdExport("vol/demo", Image, readOnly, bitmap);
+        Export = new NbdExport("vol/demo", Image, readOnly, bitmap) { Seat = seat ?? new WriterSeat() };
         Share = NbdShare.Of(budgetBytes);
         Budget = new ByteBudget(budgetBytes / 4, Share.GuaranteedBytes);
         Zeros = Reactor.Buffers.TryRent(65536)!;
@@ -42,7 +43,6 @@ internal sealed class NbdBench : INbdServer, ILogOutput
     public NbdShare Share { get; }
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
-    public NbdOrder? Order { get; init; }
     public NbdTls? Tls { get; init; }
     public NbdStrangers? Strangers { get; init; }
 

@@ -37,7 +37,7 @@ public sealed class NbdHandshakeTests
         bench.Pump();
         Assert.Equal(
             "0003E889045565A9" + "00000007" + "00000003" + "0000000E" + "0003" + "00000200" + "00001000" + "02000000"
-            + "0003E889045565A9" + "00000007" + "00000003" + "0000000C" + "0000" + "0000000002800000" + "0D6D"
+            + "0003E889045565A9" + "00000007" + "00000003" + "0000000C" + "0000" + "0000000002800000" + "0C6D"
             + "0003E889045565A9" + "00000007" + "00000001" + "00000000",
             Hex(stream));
         bench.AssertAtRest();
@@ -62,7 +62,7 @@ public sealed class NbdHandshakeTests
         NbdBench.Option(stream, NbdWire.OPT_EXPORT_NAME, "vol/demo"u8);
         stream.Type(NbdBench.Command(NbdWire.CMD_FLUSH, 7, 0, 0));
         bench.Pump();
-        Assert.Equal("0000000002800000" + "0D6D" + new string('0', 248) + "67446698" + "00000000" + "0000000000000007",
+        Assert.Equal("0000000002800000" + "0C6D" + new string('0', 248) + "67446698" + "00000000" + "0000000000000007",
             Hex(stream));
         bench.AssertAtRest();
     }

@@ -59,7 +59,7 @@ public sealed class NbdPauseTests
     [InlineData(20, true, 65536)]
     public void Clients_that_do_not_read_their_answers_stop_nobody_else(int count, bool structured, int length)
     {
-        NbdBench bench = new();
+        NbdBench bench = new(seat: new WriterSeat(2));
         Array.Fill(bench.Image.Mapped, true);
         FakeStream[] deaf = new FakeStream[count];
         for (int i = 0; i < count; i++)

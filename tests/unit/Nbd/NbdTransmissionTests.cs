@@ -375,53 +375,13 @@ public sealed class NbdTransmissionTests
         }
     }
 
-    /// <summary>Linux sends a write again over another connection when it has waited for half a minute, and then
-    /// perhaps a newer one. Here the other connection is served by another core.</summary>
-    [Theory]
-    [InlineData("the connection is reset")]
-    [InlineData("it is closed")]
-    [InlineData("it is closed, and nobody reads from it")]
-    public void Writes_that_a_lost_connection_has_under_way_end_before_others_begin(string how)
-    {
-        NbdOrder order = new();
-        NbdBench first = new() { Order = order }, second = new() { Order = order };
-        FakeStream old = first.Ready(), other = second.Ready();
-        first.Image.IsStuck = true;
-        old.Type([.. NbdBench.Command(NbdWire.CMD_WRITE, 1, 0, 4096), .. new byte[4096]]);
-        first.Pump(20);
-        Assert.Equal(1, first.Image.Pending);
-        if (how == "the connection is reset") { old.HangUp(); }
-        else if (how == "it is closed") { old.EndInput(); }
-        else
-        {
-            old.IsPeerGone = true;
-            second.Clock.NowNanos = first.Clock.NowNanos + (30 * Units.NanosPerSecond);
-            second.Pump(1);
-        }
-        first.Pump(20);
-        other.Type(NbdBench.Command(NbdWire.CMD_READ, 2, 4096, 4096));
-        other.Type([.. NbdBench.Command(NbdWire.CMD_WRITE, 1, 0, 4096), .. new byte[4096]]);
-        second.Pump(200);
-        Assert.Equal(1, second.Image.Submitted); // only the read of other blocks
-        first.Image.IsStuck = false;
-        first.Image.Kick();
-        if (old.IsPeerGone) { old.HangUp(); } // the answer causes a reset
-        first.Pump(20);
-        second.Pump(4000); // after a long pause it first looks whether its client is there
-        Assert.Equal(2, second.Image.Submitted);
-        first.AssertAtRest();
-        second.AssertAtRest();
-    }
-
-    /// <summary>Where a write goes is looked at before anybody has found out that the
-    /// image has no such place.</summary>
     [Theory]
     [InlineData(ulong.MaxValue, 4096)]
     [InlineData(ulong.MaxValue - 4095, 4096)]
     [InlineData(1UL << 63, uint.MaxValue)]
-    public void A_range_beyond_the_last_address_is_refused_on_several_cores_too(ulong offset, uint length)
+    public void A_range_beyond_the_last_address_is_refused(ulong offset, uint length)
     {
-        NbdBench bench = new() { Order = new NbdOrder() };
+        NbdBench bench = new();
         FakeStream stream = bench.Ready();
         foreach (ushort type in (ushort[])[NbdWire.CMD_TRIM, NbdWire.CMD_WRITE_ZEROES])
         {
@@ -494,7 +454,7 @@ public sealed class NbdTransmissionTests
         for (ulong seed = 0; seed < 60; seed++)
         {
             Prng prng = new(seed);
-            NbdBench bench = new(readOnly: prng.Below(4) == 0);
+            NbdBench bench = new(readOnly: prng.Below(4) == 0, seat: new WriterSeat(2));
             List<(FakeStream Stream, NbdReplies Replies)> clients = [];
             for (int c = 0; c < 2; c++)
             {

@@ -45,26 +45,6 @@ public sealed class WaitingWriteTests
         Assert.Equal(NbdError.None, new NbdReplies().Parse(stream.Sent).Errors[1]);
     }
 
-    [Fact]
-    public void The_next_client_reads_its_place_only_after_it()
-    {
-        NbdBench bench = new() { Order = new NbdOrder() };
-        FakeStream leaving = bench.Ready(), next = bench.Ready();
-        bench.Image.IsStuck = true;
-        leaving.Type([.. Write(1), .. Goodbye]);
-        leaving.EndInput();
-        bench.Pump();
-        next.Type(NbdBench.Command(NbdWire.CMD_READ, 1, 1 << 20, 512));
-        next.Type(NbdBench.Command(NbdWire.CMD_READ, 2, 0, 512));
-        bench.Pump();
-        Assert.Equal(2, bench.Image.Submitted);
-        bench.Image.IsStuck = false;
-        bench.Image.Kick();
-        bench.Pump();
-        Assert.Equal(3, bench.Image.Submitted);
-        bench.AssertAtRest();
-    }
-
     [Theory]
     [InlineData(Errno.ShutDown, true, false)]
     [InlineData(Errno.ShutDown, false, false)]
@@ -89,7 +69,7 @@ public sealed class WaitingWriteTests
     public void Small_ones_of_many_connections_empty_no_class_of_buffers()
     {
         const int Connections = 12, Half = 300;
-        NbdBench bench = new();
+        NbdBench bench = new(seat: new WriterSeat(Connections));
         bench.Image.IsStuck = true;
         byte[] writes = [.. Enumerable.Range(0, NbdLimits.MaxRequests).SelectMany(Write)];
         for (int i = 0; i < Connections; i++) { bench.Ready().Type(writes); }

@@ -53,7 +53,7 @@ public sealed class AllExportsTests : IDisposable
         Assert.All(readers, (reader, i) => Assert.Equal(Data(i), reader.Read(Bytes)));
         Assert.All(writers, (writer, i) => Assert.Equal(Data(Images + i), writer.Read(Bytes)));
         Assert.Equal(Images + 1, Owned()); // vstart serves vol/demo
-        Stop("another process writes to it");
+        Stop("gets vol/i7 read-only");
         Assert.Equal(1, Owned());
     }
 
@@ -88,7 +88,7 @@ public sealed class AllExportsTests : IDisposable
         {
             Assert.NotEqual(0, Write(image).Code);
         }
-        Stop("may have changed it", "attached to host h1", "volume of subsystem", "is owned by", "does not get vol/e");
+        Stop("another connection has written", "attached to host h1", "volume of subsystem", "is owned by", "does not get vol/e");
 
         Run("image create vol/r --size 1M");
         Run($"auth add tool --read vol/r --write vol/e --write vol/b --out {PathOf("tool.key")}");
@@ -113,7 +113,7 @@ public sealed class AllExportsTests : IDisposable
         using (FileStream file = File.Create(PathOf("disk.raw")))
         {
             file.SetLength(512 << 20);
-            for (int i = 0; i < 4; i++) // nbdcopy gives each connection 128 MiB
+            for (int i = 0; i < 4; i++)
             {
                 file.Position = i * (128L << 20);
                 file.Write(ClientBench.Pattern(1 << 20, i + 1));
