@@ -62,9 +62,6 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fstat(int fd, out FileStatus status);
 
-    [LibraryImport("libc")]
-    public static partial uint umask(uint mask);
-
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int stat(string path, out FileStatus status);
 

@@ -8,6 +8,7 @@ internal static unsafe partial class Libc
     public const int O_DIRECTORY_ARM64 = 0x4000;
     public const int O_NOFOLLOW_X64 = 0x20000;
     public const int O_NOFOLLOW_ARM64 = 0x8000;
+    public const int AT_FDCWD = -100;
     public const int AT_SYMLINK_NOFOLLOW = 0x100;
     public const int AT_REMOVEDIR = 0x200;
     public const uint S_IFDIR = 0x4000;
@@ -39,6 +40,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fchmod(int fd, uint mode);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int fchmodat(int folder, string path, uint mode, int flags);
 
     /// <summary>Affects only the calling thread, and returns its previous user.</summary>
     [LibraryImport("libc")]

@@ -8,7 +8,7 @@ namespace Fastblock.Native.Linux;
 internal static unsafe partial class MountCalls
 {
     private const int SYS_open_tree = 428, SYS_move_mount = 429, SYS_mount_setattr = 442;
-    private const int AT_FDCWD = -100, AT_EMPTY_PATH = 0x1000;
+    private const int AT_EMPTY_PATH = 0x1000;
     private const int OPEN_TREE_CLONE = 1, MOVE_MOUNT_F_EMPTY_PATH = 4, UMOUNT_NOFOLLOW = 8;
     private const ulong MOUNT_ATTR_RDONLY = 1;
 
@@ -20,12 +20,12 @@ internal static unsafe partial class MountCalls
         ulong* attributes = stackalloc ulong[] { isReadOnly ? MOUNT_ATTR_RDONLY : 0, 0, 0, 0 };
         fixed (byte* from = Encoding.UTF8.GetBytes(source + '\0'), to = Encoding.UTF8.GetBytes(target + '\0'))
         {
-            nint tree = Libc.syscall4(SYS_open_tree, AT_FDCWD, (nint)from, OPEN_TREE_CLONE | Libc.O_CLOEXEC, 0);
+            nint tree = Libc.syscall4(SYS_open_tree, Libc.AT_FDCWD, (nint)from, OPEN_TREE_CLONE | Libc.O_CLOEXEC, 0);
             if (tree < 0) { return Libc.LastErrno; }
             nint none = (nint)(&empty);
             bool isDone =
                 Libc.syscall6(SYS_mount_setattr, tree, none, AT_EMPTY_PATH, (nint)attributes, 4 * sizeof(ulong), 0) == 0
-                && Libc.syscall6(SYS_move_mount, tree, none, AT_FDCWD, (nint)to, MOVE_MOUNT_F_EMPTY_PATH, 0) == 0;
+                && Libc.syscall6(SYS_move_mount, tree, none, Libc.AT_FDCWD, (nint)to, MOVE_MOUNT_F_EMPTY_PATH, 0) == 0;
             Errno error = isDone ? Errno.None : Libc.LastErrno;
             _ = Libc.close((int)tree);
             return error;

@@ -9,6 +9,7 @@ internal static unsafe class SocketOwner
 {
     private const int AF_NETLINK = 16, SOCK_DGRAM = 2, NETLINK_SOCK_DIAG = 4;
     private const byte SOCK_DIAG_BY_FAMILY = 20, NLM_F_REQUEST = 1, TCP_ESTABLISHED = 1;
+    private const byte TCP_FIN_WAIT1 = 4, TCP_FIN_WAIT2 = 5;
 
     /// <summary>Sizes of nlmsghdr, inet_diag_req_v2 and inet_diag_msg.</summary>
     private const int HeaderBytes = 16, RequestBytes = 56, AnswerBytes = 72;
@@ -30,7 +31,9 @@ internal static unsafe class SocketOwner
         if (Exchange(message) < HeaderBytes + AnswerBytes || message[4] != SOCK_DIAG_BY_FAMILY) { return null; }
         ReadOnlySpan<byte> answer = message[HeaderBytes..];
         bool hasInode = BinaryPrimitives.ReadUInt32LittleEndian(answer[68..]) != 0;
-        return answer[1] == TCP_ESTABLISHED && hasInode ? BinaryPrimitives.ReadUInt32LittleEndian(answer[64..]) : null;
+        // A peer that has only ended its sending side still has its socket.
+        bool isConnected = answer[1] is TCP_ESTABLISHED or TCP_FIN_WAIT1 or TCP_FIN_WAIT2;
+        return isConnected && hasInode ? BinaryPrimitives.ReadUInt32LittleEndian(answer[64..]) : null;
     }
 
     private static void WriteRequest(Span<byte> message, byte family, IPEndPoint from, IPEndPoint to)

@@ -1,5 +1,5 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.Admin;
@@ -19,11 +19,8 @@ internal static class AllService
     /// <summary>The same, with the time to give the images back.</summary>
     private const long StopNanos = 10 * Units.NanosPerSecond;
 
-    /// <summary>The umask for mode 0600. A chmod after the bind would leave other users a moment to connect.</summary>
-    private const uint OwnerOnly = 0b001_111_111;
-
     public static async ReactorTask<ExitCode> RunAsync(FrontEndProcess process, FrontEndOptions options,
-        StreamAddress[] sockets, bool readOnly, int writingConnections)
+        IReadOnlyList<StreamAddress> sockets, bool readOnly, int writingConnections)
     {
         ClusterSession session = process.Session;
         session.Mon.Widen();
@@ -42,9 +39,7 @@ internal static class AllService
         NbdServer server = new(session.Reactor, process.Log);
         NbdMetrics.Register(process.Metrics, core: 0, server, context.Stats, () => images.Outstanding);
         process.Start(session.Config.Nbd.MetricsKeys, () => (true, $"serving {images.Count} images and snapshots"));
-        uint mask = Libc.umask(OwnerOnly);
         _ = await NbdService.ListenAsync(server, sockets);
-        _ = Libc.umask(mask);
         OperatorException? failure = await process.WaitForClusterAsync() ? await ReachAsync(process) : null;
         if (failure is null && !process.IsEnding)
         {

@@ -1,7 +1,5 @@
 using System.Collections.Generic;
 using System.CommandLine;
-using System.Linq;
-using System.Net;
 using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
@@ -34,13 +32,6 @@ internal sealed class BackupService(BackupReading reading, BackupImage image, Nb
 
     public static ExitCode Run(ParseResult parsed, NbdServeOptions options)
     {
-        // No cluster says here whether clients need keys.
-        if (options is { Tls: TlsMode.Auto, TlsDir: "" }
-            && options.Listen.Any(one => one.Internet is { } open && !IPAddress.IsLoopback(open.Address)))
-        {
-            throw new OperatorException(ExitCode.Usage, "other machines could read the backup without a key: give "
-                + "--tls-dir or --socket, or --tls off to serve everybody");
-        }
         FrontEndBuffers.Fit(options.Role, coreMask: 0);
         FastblockConfig config = options.Reload.AtStart;
         return BackupReading.Run(parsed, config, options.Image, FrontEndBuffers.Classes, async reading =>
@@ -58,7 +49,7 @@ internal sealed class BackupService(BackupReading reading, BackupImage image, Nb
         NbdConfig config = options.Reload.AtStart.Nbd;
         NbdTls? tls = NbdTls.TryCreate(options, config.TlsClients, _log);
         options.Reload.Follow(_log, ("nbd.tls_clients", next => tls?.Change(next.Nbd.TlsClients)));
-        NbdServer server = new(reading.Reactor, _log) { Tls = tls };
+        NbdServer server = new(reading.Reactor, _log) { Tls = tls, Trusted = options.Trusted };
         using MetricsRegistry metrics = new();
         NbdMetrics.Register(metrics, core: 0, server, new ImageClientStats(), () => image.Outstanding);
         using MetricsServer? endpoint =

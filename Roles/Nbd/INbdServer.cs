@@ -1,6 +1,7 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.FrontEnd;
+using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -22,8 +23,8 @@ internal interface INbdServer
     /// <summary>Null if clients cannot have TLS.</summary>
     NbdTls? Tls { get; }
 
-    /// <summary>Rule for clients of other machines; null = they are served, or <see cref="Tls"/> decides.</summary>
-    NbdStrangers? Strangers { get; }
+    /// <summary>Limits the lines about refused clients.</summary>
+    LogLineLimit Refusals { get; }
 
     /// <summary>Zeros for holes, in answers that cannot express holes.</summary>
     PooledBuffer Zeros { get; }

@@ -1,10 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.CommandLine;
+using System.Net;
 using System.Text;
+using Fastblock.Native.Linux;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Client.Restores;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
@@ -48,6 +51,12 @@ internal static class NbdCommand
             Description = "Path of a unix socket to listen on; may be given several times.",
             HelpName = "PATH",
         };
+        Option<string?> group = new("--socket-group")
+        {
+            Description = "Let this group use the unix sockets, too. Otherwise only root and this user may.",
+            HelpName = "GROUP",
+        };
+        Option<string[]> trust = TrustedNetworks.CreateOption("nbd");
         Option<bool> readOnly = new("--read-only")
         {
             Description = "Export it for reading only; needs no ownership, so several servers may do it.",
@@ -80,7 +89,8 @@ internal static class NbdCommand
         };
         Option<string?> tls = new("--tls")
         {
-            Description = "Clients that must use TLS: auto, off, offer or require. Default: [nbd] tls.",
+            Description = "Whether root, this user and trusted networks must use TLS, too: offer (no) or require. "
+                + "Default: [nbd] tls.",
             HelpName = "MODE",
         };
         Option<string?> tlsDir = new("--tls-dir")
@@ -94,8 +104,8 @@ internal static class NbdCommand
             "fastblock nbd vol/demo@tuesday --changed-since monday", "fastblock nbd --all --socket all.sock",
             "fastblock nbd vol/demo@latest --repo ./safe.repo");
         nbd.Arguments.Add(image);
-        foreach (Option option in (Option[])[listen, socket, readOnly, takeOver, export, cores, metrics, tls, tlsDir,
-            since, all, writers, CommonOptions.ImageKey, RepoArguments.Repo, RepoArguments.Series])
+        foreach (Option option in (Option[])[listen, socket, group, trust, readOnly, takeOver, export, cores, metrics,
+            tls, tlsDir, since, all, writers, CommonOptions.ImageKey, RepoArguments.Repo, RepoArguments.Series])
         {
             nbd.Options.Add(option);
         }
@@ -116,7 +126,7 @@ internal static class NbdCommand
             }
             if (hasImage) { result.AddError("--all takes no POOL/IMAGE: each client names its own"); }
             if (result.GetResult(socket) is null) { result.AddError("--all needs --socket PATH"); }
-            foreach (Option option in (Option[])[listen, takeOver, export, cores, tls, tlsDir, since])
+            foreach (Option option in (Option[])[listen, takeOver, export, cores, tls, tlsDir, trust, since])
             {
                 if (result.GetResult(option) is { Implicit: false })
                 {
@@ -135,18 +145,20 @@ internal static class NbdCommand
             using ConfigReload reload = new(parsed, "nbd");
             FastblockConfig config = reload.AtStart;
             string metricsAddress = parsed.GetValue(metrics) ?? config.Nbd.MetricsAddress;
+            List<StreamAddress> addresses =
+                AddressesOf(parsed.GetValue(listen) ?? [], parsed.GetValue(socket) ?? [], config);
+            if (parsed.GetValue(group) is string groupName) { addresses = ForGroup(addresses, groupName); }
             if (parsed.GetValue(all))
             {
-                StreamAddress[] sockets = Array.ConvertAll(parsed.GetRequiredValue(socket), SocketOf);
                 FrontEndOptions common = new("nbd") { Reload = reload, MetricsAddress = metricsAddress };
-                return FrontEndProcess.Run(parsed, common, process => AllService.RunAsync(process, common, sockets,
+                return FrontEndProcess.Run(parsed, common, process => AllService.RunAsync(process, common, addresses,
                     parsed.GetValue(readOnly), writingConnections));
             }
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             NbdServeOptions options = new()
             {
                 Image = spec,
-                Listen = AddressesOf(parsed.GetValue(listen) ?? [], parsed.GetValue(socket) ?? [], config),
+                Listen = addresses,
                 ReadOnly = parsed.GetValue(readOnly) || spec.Snapshot is not null,
                 ChangedSince = parsed.GetValue(since) is string name ? ImageSpec.ParseSnapshotName(name) : null,
                 TakeOver = parsed.GetValue(takeOver),
@@ -155,9 +167,11 @@ internal static class NbdCommand
                 WritingConnections = writingConnections,
                 Reload = reload,
                 MetricsAddress = metricsAddress,
-                Tls = parsed.GetValue(tls) is string mode ? ModeOf(mode) : config.Nbd.Tls,
+                Trusted = TrustedNetworks.Of(parsed.GetValue(trust), config.Nbd.TrustNetwork),
+                RequiresTls = RequiresTls(parsed.GetValue(tls) ?? config.Nbd.Tls),
                 TlsDir = parsed.GetValue(tlsDir) ?? config.Nbd.TlsDir,
             };
+            RequireWayIn(options);
             if (isBackup) { return BackupService.Run(parsed, options); }
             if (options is { ReadOnly: true, TakeOver: true })
             {
@@ -169,8 +183,40 @@ internal static class NbdCommand
         });
     }
 
-    private static TlsMode ModeOf(string text) => ConfigKey.TryChoice(text, out TlsMode mode) ? mode
-        : throw new OperatorException(ExitCode.Usage, $"--tls must be one of {ConfigKey.Choices<TlsMode>()}");
+    private static bool RequiresTls(string mode) => mode.ToLowerInvariant() switch
+    {
+        "offer" => false,
+        "require" => true,
+        _ => throw new OperatorException(ExitCode.Usage, $"--tls and nbd.tls must be offer or require, not '{mode}': "
+            + "remove it. To serve other machines without TLS, give --trust-network ADDR/BITS or nbd.trust_network"),
+    };
+
+    /// <summary>Throws if the server would refuse all the clients for which it listens.</summary>
+    private static void RequireWayIn(NbdServeOptions options)
+    {
+        if (options.TlsDir.Length > 0) { return; }
+        if (options.RequiresTls)
+        {
+            throw new OperatorException(ExitCode.Usage,
+                "nbd.tls = \"require\" needs a folder with keys: set nbd.tls_dir or --tls-dir");
+        }
+        foreach (StreamAddress address in options.Listen)
+        {
+            bool isForOthers = address.Internet is { } open && !IPAddress.IsLoopback(open.Address);
+            if (!isForOthers || !options.Trusted.IsEmpty) { continue; }
+            throw new OperatorException(ExitCode.Usage, $"other machines need keys to be served at {address}: give "
+                + "--tls-dir, or --trust-network ADDR/BITS to serve everybody in that network");
+        }
+    }
+
+    private static List<StreamAddress> ForGroup(List<StreamAddress> addresses, string name)
+    {
+        uint group = UserGroups.IdOf(name)
+            ?? throw new OperatorException(ExitCode.Usage, $"--socket-group: this machine has no group '{name}'");
+        return addresses.Exists(one => one.UnixPath is not null)
+            ? addresses.ConvertAll(one => one.UnixPath is null ? one : one with { Group = group })
+            : throw new OperatorException(ExitCode.Usage, "--socket-group needs --socket PATH");
+    }
 
     private static List<StreamAddress> AddressesOf(string[] listen, string[] sockets, FastblockConfig config)
     {

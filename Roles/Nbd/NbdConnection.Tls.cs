@@ -6,7 +6,10 @@ namespace Fastblock.Roles.Nbd;
 /// <summary>What TLS proves about the client, and what it may do then.</summary>
 internal sealed partial class NbdConnection : ITlsStreamOwner
 {
-    private NbdHandshake _handshake;
+    private const string NoProof = "this server has no keys for TLS, and so serves only root and its own user on its "
+        + "machine: start it with --tls-dir, --trust-network, or --socket and --socket-group";
+
+    private NbdHandshake _handshake = null!;
     private NbdExport _export; // as this client sees it; with a finder it is null during the handshake
     private IPAddress? _peer;
 
@@ -27,6 +30,8 @@ internal sealed partial class NbdConnection : ITlsStreamOwner
     private void OnRefused(string reason)
     {
         _server.Stats.TlsRefusals++;
-        _server.Tls!.OnRefused(_server.Reactor, _peer, reason);
+        if (!_server.Refusals.ShouldSay(_server.Reactor.NowNanos, out long others)) { return; }
+        string more = others > 0 ? $"; {others} others before" : "";
+        _server.Log.Warn($"the client at {_peer?.ToString() ?? "a local socket"} was refused: {reason}{more}");
     }
 }

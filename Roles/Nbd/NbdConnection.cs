@@ -57,7 +57,6 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
         _server = server;
         _finder = finder;
         _export = server.Export!;
-        _handshake = new NbdHandshake(_export) { Offer = Offer };
         _share = new BudgetShare(server.Budget);
         _commandWish = new BudgetWish(this, isForRead: false);
         _pieceBytes = server.Share.PieceBytes;
@@ -69,19 +68,16 @@ internal sealed partial class NbdConnection : TimerEntry, IByteStreamHandler, II
 
     /// <summary>Sends the greeting. From now on the stream calls this object.</summary>
     /// <param name="stream">A <see cref="TlsByteStream"/> if the server has TLS.</param>
-    /// <param name="isLocal">True if the client certainly is on this machine.</param>
+    /// <param name="isTrusted">True if the client need not prove who it is.</param>
     /// <param name="peer">Address of the client for the log, if it is known.</param>
-    public void Start(IByteStream stream, bool isLocal = true, IPAddress? peer = null)
+    public void Start(IByteStream stream, bool isTrusted, IPAddress? peer = null)
     {
         _stream = stream;
         _peer = peer;
-        if (_server.Tls is { } tls) { _handshake = new NbdHandshake(_export, tls.RuleFor(isLocal)) { Offer = Offer }; }
-        else if (!isLocal && _server.Strangers is { AreRefused: true } strangers)
-        {
-            _handshake = new NbdHandshake(_export) { Refusal = NbdStrangers.Refusal };
-            _server.Stats.TlsRefusals++;
-            strangers.OnRefused(_server.Reactor, peer);
-        }
+        NbdTlsRule rule = _server.Tls?.RuleFor(isTrusted) ?? NbdTlsRule.Off;
+        string? refusal = isTrusted || _server.Tls is not null ? null : NoProof;
+        if (refusal is not null) { OnRefused(refusal); }
+        _handshake = new NbdHandshake(_export, rule) { Refusal = refusal, Offer = Offer };
         _server.Stats.Connections++;
         _handshake.Greet();
         SendHandshake();

@@ -14,7 +14,7 @@ internal sealed class NbdCore(ClientCore core, NbdServer first, Log log) : IDisp
     public NbdServer Server { get; } = new(core.Reactor, log)
     {
         Tls = first.Tls,
-        Strangers = first.Strangers,
+        Trusted = first.Trusted,
     };
 
     /// <summary>Joins the image and starts to serve.</summary>

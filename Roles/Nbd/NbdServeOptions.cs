@@ -1,8 +1,8 @@
 using System.Collections.Generic;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.FrontEnd;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.CommandLine;
-using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -26,7 +26,10 @@ internal sealed record NbdServeOptions() : FrontEndOptions("nbd")
 
     public int WritingConnections { get; init; } = 1;
 
-    public TlsMode Tls { get; init; }
+    public TrustedNetworks Trusted { get; init; } = TrustedNetworks.None;
+
+    /// <summary>True if even trusted clients must use TLS.</summary>
+    public bool RequiresTls { get; init; }
 
     /// <summary>Folder of the keys for TLS, or empty.</summary>
     public string TlsDir { get; init; } = "";

@@ -7,7 +7,9 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.FrontEnd;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Nbd;
 
@@ -55,7 +57,8 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     public PooledBuffer Zeros { get; }
     public int Connections => _connections.Count;
     public NbdTls? Tls { get; init; }
-    public NbdStrangers? Strangers { get; init; }
+    public TrustedNetworks Trusted { get; init; } = TrustedNetworks.None;
+    public LogLineLimit Refusals { get; } = new();
 
     /// <summary>Number of connections that are open or on their way from another core. Any thread may ask.</summary>
     public int Load => Volatile.Read(ref _load);
@@ -69,12 +72,13 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
     /// <summary>Frees the streams' memory. Call it after the reactor has stopped.</summary>
     public void Dispose() => _streams.Dispose();
 
-    /// <summary>Starts to listen.</summary>
+    /// <summary>Starts to listen. A unix socket is always private.</summary>
     /// <returns>None, or the reason for the failure.</returns>
     public Errno Listen(StreamAddress address, out StreamAddress bound)
     {
         bound = address;
-        Errno error = _streams.Listen(address, this, out TcpListener? listener);
+        StreamAddress guarded = address with { IsPrivate = address.UnixPath is not null };
+        Errno error = _streams.Listen(guarded, this, out TcpListener? listener);
         if (error != Errno.None) { return error; }
         _listeners.Add(listener!);
         bound = listener!.Bound;
@@ -197,13 +201,13 @@ internal sealed class NbdServer : INbdServer, IIterationHook, IStreamListener, I
 
     private void Adopt(int fd)
     {
-        bool isLocal = (Tls is null && Strangers is not { AreRefused: true }) || LocalPeer.IsBehind(fd);
+        bool isTrusted = LocalPeer.IsUnix(fd) || Trusted.Admits(fd); // the mode of a unix socket has kept others out
         NbdConnection connection = new(this, _finderOf?.Invoke(fd)) { Index = _connections.Count };
         _connections.Add(connection);
         TlsByteStream? tls = Tls is null ? null : new(Reactor, connection, connection, Tls.Keys);
         SocketStream socket = new(tls ?? (IByteStreamHandler)connection);
         socket.Attach(_streams.Adopt(fd, socket));
         tls?.Attach(socket);
-        connection.Start(tls ?? (IByteStream)socket, isLocal, socket.PeerAddress);
+        connection.Start(tls ?? (IByteStream)socket, isTrusted, socket.PeerAddress);
     }
 }

@@ -8,7 +8,6 @@ using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Tls.Keys;
 
 namespace Fastblock.Roles.Nbd;
@@ -50,14 +49,8 @@ internal sealed class NbdService : IImageFaultListener
         _tls = NbdTls.TryCreate(_options, _session.Config.Nbd.TlsClients, log);
         _process.Follow(("nbd.tls_clients", config => _tls?.Change(config.Nbd.TlsClients)));
         _process.StartReports(_options.Image.ToString());
-        NbdStrangers? strangers = _tls is null && _options.Tls != TlsMode.Off ? new(_options.Listen, log) : null;
-        if (strangers is not null) { _session.Mon.AddListener(strangers); }
         using ClientCores cores = new(_session, _options);
-        NbdServer server = new(reactor, log)
-        {
-            Tls = _tls,
-            Strangers = strangers,
-        };
+        NbdServer server = new(reactor, log) { Tls = _tls, Trusted = _options.Trusted };
         NbdCores others = new(_process, cores, server);
         MultiCoreImage image = new(cores.First.Images, isShared: cores.HasOthers);
         NbdMetrics.Register(_process.Metrics, core: 0, server, image.First);
@@ -194,6 +187,7 @@ internal sealed class NbdService : IImageFaultListener
             await server.QuiesceAsync();
             await server.EndAsync();
             string text = $"cannot listen on {listen[i]}";
+            if (listen[i].Group is uint group) { text += $" for group {group}, of which this user must be a member"; }
             throw error == Errno.NotFound
                 ? new OperatorException(ExitCode.NotFound, $"{text}: that folder does not exist")
                 : OperatorException.FromErrno(error, text);

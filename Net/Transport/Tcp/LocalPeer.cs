@@ -4,7 +4,7 @@ using IPAddress = System.Net.IPAddress;
 
 namespace Fastblock.Net.Transport.Tcp;
 
-/// <summary>Tells peers on this machine from others.</summary>
+/// <summary>Asks the kernel who is at the other end of a socket.</summary>
 internal static unsafe class LocalPeer
 {
     private const int SO_PEERCRED = 17;
@@ -53,12 +53,6 @@ internal static unsafe class LocalPeer
         IPAddress address = peer.ToInternet().Address;
         return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
     }
-
-    /// <summary>True if the peer certainly is a process of this machine: it came over a unix socket or the loopback
-    /// device. A peer that has already ended the connection has no address, but may have left bytes to
-    /// read.</summary>
-    public static bool IsBehind(int fd) =>
-        IsUnix(fd) || (AddressOf(fd) is { } address && IPAddress.IsLoopback(address));
 
     private static Credentials? CredentialsOf(int socket)
     {

@@ -69,6 +69,8 @@ internal sealed unsafe class TcpListener : UringOperation
             Thread.Sleep(InUseStepMillis); // only while a server starts
             error = TryBind(fd, address, &local, addressBytes);
         }
+        // Nobody can connect before the listen, so the mode of the umask never counts.
+        if (error is Errno.None && address.IsPrivate) { error = MakePrivate(address.UnixPath!, address.Group); }
         if (error is not Errno.None) { return error; }
         if (Libc.listen(fd, Backlog) != 0) { return Libc.LastErrno; }
         if (address.Internet is null) { return Errno.None; }
@@ -77,6 +79,18 @@ internal sealed unsafe class TcpListener : UringOperation
         System.Net.IPEndPoint endPoint = local.ToInternet();
         bound = StreamAddress.OfInternet(new NetAddress(endPoint.Address, (ushort)endPoint.Port));
         return Errno.None;
+    }
+
+    /// <summary>Sets the group and mode of a socket, or removes it.</summary>
+    private static Errno MakePrivate(string path, uint? group)
+    {
+        const uint OwnerOnly = 0b110_000_000, OwnerAndGroup = 0b110_110_000, SameUser = uint.MaxValue;
+        bool hasGroup = group is null || Libc.lchown(path, SameUser, group.Value) == 0;
+        uint mode = group is null ? OwnerOnly : OwnerAndGroup;
+        if (hasGroup && Libc.fchmodat(Libc.AT_FDCWD, path, mode, Libc.AT_SYMLINK_NOFOLLOW) == 0) { return Errno.None; }
+        Errno error = Libc.LastErrno;
+        _ = Libc.unlink(path);
+        return error;
     }
 
     private static Errno TryBind(int fd, StreamAddress address, SocketAddress* local, uint addressBytes)

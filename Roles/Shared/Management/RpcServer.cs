@@ -33,15 +33,8 @@ internal sealed class RpcServer(TcpStreams streams, IRpcMethods methods) : IStre
 
     /// <summary>Listens on the socket. Every process that can connect can expose images, so only this process's user
     /// may connect.</summary>
-    public Errno Listen(string path)
-    {
-        Errno error = streams.Listen(StreamAddress.OfUnix(path), this, out _listener);
-        if (error == Errno.None && OperatingSystem.IsLinux())
-        {
-            File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        }
-        return error;
-    }
+    public Errno Listen(string path) =>
+        streams.Listen(StreamAddress.OfUnix(path) with { IsPrivate = true }, this, out _listener);
 
     public void Close() => _listener?.Close();
 

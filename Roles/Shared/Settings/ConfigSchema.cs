@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Access;
 
 namespace Fastblock.Roles.Shared.Settings;
 
@@ -154,9 +155,12 @@ internal static class ConfigSchema
             (c, v) => c with { Nbd = c.Nbd with { MetricsKeys = v } }),
         MetricsTls("nbd", c => c.Nbd.MetricsKeys,
             (c, v) => c with { Nbd = c.Nbd with { MetricsKeys = v } }),
-        ConfigKey.Choice("nbd", "tls",
-            "Clients that must use TLS: require (all), auto (those of other machines, if there is tls_dir or the "
-                + "cluster requires keys), offer (none, but all can) or off.",
+        ConfigKey.TextList("nbd", "trust_network", TrustedNetworks.SettingHelp,
+            c => c.Nbd.TrustNetwork, (c, v) => c with { Nbd = c.Nbd with { TrustNetwork = v } },
+            TrustedNetworks.WhyNot),
+        ConfigKey.Text("nbd", "tls",
+            "Whether root, the server's user and trusted networks must use TLS, too: offer (no) or require. All "
+                + "others must.",
             c => c.Nbd.Tls, (c, v) => c with { Nbd = c.Nbd with { Tls = v } }),
         ConfigKey.Text("nbd", "tls_dir",
             "Folder with ca-cert.pem, server-cert.pem and server-key.pem, or with keys.psk, or with all of them. Empty = "

@@ -16,7 +16,11 @@ internal sealed record NbdConfig
 
     public MetricsKeys MetricsKeys { get; init; } = new("nbd");
 
-    public TlsMode Tls { get; init; }
+    /// <summary>Networks whose clients are served without a key, as ADDR/BITS.</summary>
+    public IReadOnlyList<string> TrustNetwork { get; init; } = [];
+
+    /// <summary>"offer" or "require". Only the NBD server checks it, so that no other server fails for it.</summary>
+    public string Tls { get; init; } = "offer";
 
     /// <summary>Folder with the keys for TLS; empty = no TLS.</summary>
     public string TlsDir { get; init; } = "";

@@ -102,7 +102,7 @@ public sealed class WithoutClusterTests : IDisposable
     [InlineData("image export vol/db out --repo sealed.repo", 2, "vol/data, vol/secret")]
     [InlineData("image export vol/gone out --repo sealed.repo", 3, "has no backup")]
     [InlineData("nbd vol/disk --socket s --repo plain.repo --take-over", 2, "--repo takes no --take-over")]
-    [InlineData("nbd vol/none --listen 0.0.0.0:10809 --repo plain.repo", 2, "--tls off")]
+    [InlineData("nbd vol/none --listen 0.0.0.0:10809 --repo plain.repo", 2, "--trust-network")]
     public void Mistakes_are_refused(string command, int code, string words) =>
         _shell.Try($"fastblock {command}").Refused(code, words);
 }

@@ -9,6 +9,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Tests.Unit.Client;
 using Xunit;
 
@@ -41,7 +42,7 @@ internal sealed class AllBench : INbdServer
     public NbdShare Share { get; } = NbdShare.Of(48 << 20);
     public NbdStats Stats { get; } = new();
     public NbdTls? Tls => null;
-    public NbdStrangers? Strangers => null;
+    public LogLineLimit Refusals { get; } = new();
     public Log Log => Log.Silent(_client.Clock);
     public PooledBuffer Zeros { get; }
 
@@ -61,7 +62,7 @@ internal sealed class AllBench : INbdServer
         NbdConnection connection = new(this, new ExportFinder(_context, Images, pid: 1));
         FakeStream stream = new(connection);
         _open.Add((connection, stream));
-        connection.Start(stream);
+        connection.Start(stream, isTrusted: true);
         stream.Type([0, 0, 0, 3]);
         Ask(stream, NbdWire.OPT_STRUCTURED_REPLY, []);
         return stream;

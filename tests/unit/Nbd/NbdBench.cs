@@ -7,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Nbd;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
@@ -44,10 +45,10 @@ internal sealed class NbdBench : INbdServer, ILogOutput
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
     public NbdTls? Tls { get; init; }
-    public NbdStrangers? Strangers { get; init; }
+    public LogLineLimit Refusals { get; } = new();
 
-    /// <summary>True if the clients are on the server's machine.</summary>
-    public bool IsLocal { get; init; } = true;
+    /// <summary>True if the clients need not prove who they are.</summary>
+    public bool IsTrusted { get; init; } = true;
     public int Ended { get; private set; }
 
     public void OnConnectionEnded(NbdConnection connection) => Ended++;
@@ -61,7 +62,7 @@ internal sealed class NbdBench : INbdServer, ILogOutput
         FakeStream stream = new(tls ?? (IByteStreamHandler)connection);
         tls?.Attach(stream);
         _all.Add((connection, stream));
-        connection.Start(tls ?? (IByteStream)stream, IsLocal);
+        connection.Start(tls ?? (IByteStream)stream, IsTrusted);
         return stream;
     }
 

@@ -2,16 +2,11 @@ using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.IO;
-using System.Net;
 using System.Text;
 using System.Threading;
 using Fastblock.Native.Base;
-using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
-using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Errors;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Roles.Shared.Tls.Keys;
 using Fastblock.Tests.Unit.Kit;
 using Fastblock.Tests.Unit.Tls;
@@ -40,10 +35,10 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
 
     void ILogOutput.Write(string line) => _lines.Add(line);
 
-    private NbdBench Bench(TlsMode mode, params string[] clients)
+    private NbdBench Bench(bool isRequired, params string[] clients)
     {
         TlsFolder keys = new(_files.Folder, "nbd.tls_dir", asksClients: true, _log);
-        return new NbdBench { Tls = new NbdTls(mode, keys, clients, _log), IsLocal = false };
+        return new NbdBench { Tls = new NbdTls(isRequired, keys, clients), IsTrusted = false };
     }
 
     private static FakeStream Greeted(NbdBench bench)
@@ -91,7 +86,7 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
     [Fact]
     public void Without_tls_a_client_learns_nothing_where_it_is_required()
     {
-        NbdBench bench = Bench(TlsMode.Auto);
+        NbdBench bench = Bench(isRequired: false);
         FakeStream stream = Greeted(bench);
         uint[] options = [NbdWire.OPT_LIST, NbdWire.OPT_GO, NbdWire.OPT_STRUCTURED_REPLY, 99];
         foreach (uint option in options)
@@ -109,30 +104,29 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
     }
 
     [Theory]
-    [InlineData(nameof(AuthMode.AuthRequired), false, NbdWire.REP_ERR_POLICY)]
-    [InlineData(nameof(AuthMode.AuthRequired), true, NbdWire.REP_INFO)]
-    [InlineData(nameof(AuthMode.AuthOptional), false, NbdWire.REP_INFO)]
-    [InlineData(nameof(AuthMode.AuthOff), false, NbdWire.REP_INFO)]
-    public void Without_keys_other_machines_are_served_until_the_cluster_requires_some(string mode, bool isLocal,
-        uint answer)
+    [InlineData(NbdWire.OPT_LIST)]
+    [InlineData(NbdWire.OPT_INFO)]
+    [InlineData(NbdWire.OPT_GO)]
+    public void Without_keys_a_stranger_learns_only_the_remedy(uint option)
     {
-        NbdStrangers strangers = new([StreamAddress.OfInternet(new NetAddress(IPAddress.Any, 10809))], _log);
-        NbdBench bench = new() { Strangers = strangers, IsLocal = isLocal };
-        strangers.Follow(Enum.Parse<AuthMode>(mode));
+        NbdBench bench = new() { IsTrusted = false };
         FakeStream stream = Greeted(bench);
-        NbdBench.Option(stream, NbdWire.OPT_GO, NbdBench.GoData(""));
+        NbdBench.Option(stream, option, option == NbdWire.OPT_LIST ? [] : NbdBench.GoData(""));
         bench.Pump(2);
-        Assert.Equal(answer, ReplyOf(stream.Sent));
-        bool isRefused = answer == NbdWire.REP_ERR_POLICY;
-        Assert.Equal(isRefused ? 1 : 0, bench.Stats.TlsRefusals);
-        Assert.Equal(mode == nameof(AuthMode.AuthRequired), _lines.Exists(line => line.Contains("nbd.tls = \"off\"",
-            StringComparison.Ordinal)));
+        Assert.Equal((Policy, 1), (ReplyOf(stream.Sent), bench.Stats.TlsRefusals));
+        Assert.Contains("--trust-network", Encoding.ASCII.GetString(stream.Sent.ToArray()), StringComparison.Ordinal);
+        Assert.Contains("--trust-network", Assert.Single(bench.Lines), StringComparison.Ordinal);
+        stream.Sent.Clear();
+        NbdBench.Option(stream, NbdWire.OPT_EXPORT_NAME, []);
+        bench.Pump(2);
+        Assert.True(stream.IsClosed);
+        Assert.Empty(stream.Sent);
     }
 
     [Fact]
     public void What_was_said_before_tls_does_not_count()
     {
-        NbdBench bench = Bench(TlsMode.Offer);
+        NbdBench bench = Bench(isRequired: false);
         FakeStream stream = Greeted(bench);
         NbdBench.Option(stream, NbdWire.OPT_STRUCTURED_REPLY, []);
         using TlsPeer peer = StartTls(bench, stream, withPsk: false);
@@ -147,7 +141,7 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
     [Fact]
     public void Plain_bytes_behind_the_request_for_tls_end_the_connection()
     {
-        NbdBench bench = Bench(TlsMode.Require);
+        NbdBench bench = Bench(isRequired: true);
         FakeStream stream = Greeted(bench);
         NbdBench.Option(stream, NbdWire.OPT_STARTTLS, []);
         NbdBench.Option(stream, NbdWire.OPT_GO, NbdBench.GoData(""));
@@ -175,7 +169,7 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
     [InlineData("vm1:write", true, Policy, true)]
     public void A_client_may_do_what_its_name_says(string rights, bool withPsk, uint reply, bool readsOnly)
     {
-        NbdBench bench = Bench(TlsMode.Require, rights);
+        NbdBench bench = Bench(isRequired: true, rights);
         FakeStream stream = Greeted(bench);
         using TlsPeer peer = StartTls(bench, stream, withPsk);
         Ask(bench, peer, NbdWire.OPT_GO, NbdBench.GoData(""));
@@ -183,7 +177,7 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
         if (reply == Policy)
         {
             Assert.Contains("vm2", Encoding.UTF8.GetString(peer.Plain.ToArray()), StringComparison.Ordinal);
-            Assert.Contains(_lines, line => line.Contains("does not name 'vm2'", StringComparison.Ordinal));
+            Assert.Contains(bench.Lines, line => line.Contains("does not name 'vm2'", StringComparison.Ordinal));
             Assert.Equal(1, bench.Stats.TlsRefusals);
             return;
         }
@@ -195,13 +189,11 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
     }
 
     [Theory]
-    [InlineData("Auto", false, true)]
-    [InlineData("Auto", true, false)]
-    [InlineData("Offer", false, false)]
-    [InlineData("Require", true, true)]
-    public void The_setting_and_the_place_decide_who_needs_tls(string mode, bool isLocal, bool isRequired) =>
-        Assert.Equal(isRequired ? NbdTlsRule.Required : NbdTlsRule.Offered,
-            Bench(Enum.Parse<TlsMode>(mode)).Tls!.RuleFor(isLocal));
+    [InlineData(false, false, true)]
+    [InlineData(false, true, false)]
+    [InlineData(true, true, true)]
+    public void Only_a_trusted_client_may_do_without_tls(bool allNeedIt, bool isTrusted, bool isRequired) =>
+        Assert.Equal(isRequired ? NbdTlsRule.Required : NbdTlsRule.Offered, Bench(allNeedIt).Tls!.RuleFor(isTrusted));
 
     [Fact]
     public void Changed_keys_count_unless_they_are_unusable()

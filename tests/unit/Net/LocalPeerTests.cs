@@ -15,7 +15,7 @@ public sealed class LocalPeerTests
     [InlineData("127.0.0.1")]
     [InlineData("::1")]
     [InlineData("::ffff:127.0.0.1")]
-    public void A_peer_on_loopback_is_local_until_it_has_reset_the_connection(string address)
+    public void A_peer_on_loopback_has_its_user_until_it_has_reset_the_connection(string address)
     {
         IPAddress loopback = IPAddress.Parse(address);
         using Socket listener = new(loopback.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
@@ -27,17 +27,19 @@ public sealed class LocalPeerTests
         peer.Connect(listener.LocalEndPoint!);
         using Socket accepted = listener.Accept();
         int fd = (int)accepted.SafeHandle.DangerousGetHandle();
-        Assert.True(LocalPeer.IsBehind(fd));
+        Assert.Equal(loopback.IsIPv4MappedToIPv6 ? IPAddress.Loopback : loopback, LocalPeer.AddressOf(fd));
         Assert.Equal(Libc.geteuid(), LocalPeer.UserOf(fd));
-        _ = peer.Send("commands that are not encrypted"u8);
+        peer.Shutdown(SocketShutdown.Send);
+        Assert.Equal(0, accepted.Receive(new byte[1]));
+        Assert.True(LocalPeer.IsRootOrOwnUser(fd));
         peer.LingerState = new LingerOption(true, 0);
         peer.Close();
-        Assert.True(SpinWait.SpinUntil(() => !LocalPeer.IsBehind(fd), TimeSpan.FromSeconds(10)));
-        Assert.False(LocalPeer.IsRootOrOwnUser(fd)); // the kernel may show a closed socket as root's
+        // The kernel may show a closed socket as root's.
+        Assert.True(SpinWait.SpinUntil(() => !LocalPeer.IsRootOrOwnUser(fd), TimeSpan.FromSeconds(10)));
     }
 
     [Fact]
-    public void A_peer_of_a_unix_socket_is_local_even_after_it_has_gone()
+    public void A_peer_of_a_unix_socket_has_its_user_even_after_it_has_gone()
     {
         string path = Path.Combine(Path.GetTempPath(), $"fastblock-{Guid.NewGuid():N}");
         using Socket listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -47,7 +49,7 @@ public sealed class LocalPeerTests
         peer.Connect(new UnixDomainSocketEndPoint(path));
         using Socket accepted = listener.Accept();
         peer.Close();
-        Assert.True(LocalPeer.IsBehind((int)accepted.SafeHandle.DangerousGetHandle()));
+        Assert.True(LocalPeer.IsUnix((int)accepted.SafeHandle.DangerousGetHandle()));
         Assert.Equal(Libc.geteuid(), LocalPeer.UserOf((int)accepted.SafeHandle.DangerousGetHandle()));
         File.Delete(path);
     }
