@@ -196,7 +196,7 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
         Assert.Equal(isRequired ? NbdTlsRule.Required : NbdTlsRule.Offered, Bench(allNeedIt).Tls!.RuleFor(isTrusted));
 
     [Fact]
-    public void Changed_keys_count_unless_they_are_unusable()
+    public void Changed_keys_count_and_unusable_ones_are_logged_once()
     {
         using TlsFiles files = new(serverDays: 20);
         TlsFolder keys = new(files.Folder, "nbd.tls_dir", asksClients: true, _log);
@@ -204,11 +204,11 @@ public sealed class NbdTlsTests : IClassFixture<NbdTlsTests.OneFolder>, ILogOutp
         object before = keys.Take();
         Assert.Same(before, keys.Take());
         File.WriteAllText(files.At("server-key.pem"), "no key");
-        Assert.Same(before, keys.Take());
-        Assert.Same(before, keys.Take());
-        Assert.Single(_lines, line => line.Contains("the old ones stay", StringComparison.Ordinal));
-        files.Make("server", "localhost", 400);
         Assert.NotSame(before, keys.Take());
+        Assert.NotNull(keys.Trouble);
+        Assert.Single(_lines, line => line.Contains("new TLS clients are refused", StringComparison.Ordinal));
+        files.Make("server", "localhost", 400);
+        Assert.Null(keys.Trouble);
         Assert.Null(keys.Warning);
         File.Delete(files.At("ca-cert.pem"));
         OperatorException refused = Assert.Throws<OperatorException>(() =>

@@ -76,6 +76,48 @@ public sealed class TlsKeyFileTests : IDisposable, ILogOutput, IPskSource
         Assert.Equal(TlsFiles.PskName, Meet(keys.Take(), null, client));
     }
 
+    [Theory]
+    [InlineData("ca-cert.pem", "no certificate")]
+    [InlineData("server-key.pem", "no key")]
+    [InlineData("ca-crl.pem", "no list")]
+    [InlineData("ca-crl.pem", "")]
+    public void Nobody_is_admitted_while_a_file_is_unusable(string name, string text)
+    {
+        TlsFolder keys = Open();
+        (string, byte[]) other = (TlsFiles.PskName, TlsFiles.Psk);
+        Assert.Equal("vm1", Meet(keys.Take(), _files));
+        _files.RevokeClient(isOutdated: false);
+        byte[] sound = File.ReadAllBytes(_files.At(name));
+        File.WriteAllText(_files.At(name), text);
+        Assert.StartsWith("refused", Meet(keys.Take(), _files), StringComparison.Ordinal);
+        Assert.StartsWith("refused", Meet(keys.Take(), null, other), StringComparison.Ordinal);
+        File.WriteAllBytes(_files.At(name), sound);
+        Assert.Equal(TlsFiles.PskName, Meet(keys.Take(), null, other));
+        Assert.EndsWith("certificate revoked", Meet(keys.Take(), _files), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_link_to_a_list_that_has_vanished_revokes_everybody()
+    {
+        _files.RevokeClient(isOutdated: false);
+        File.Move(_files.At("ca-crl.pem"), _files.At("list"));
+        _ = File.CreateSymbolicLink(_files.At("ca-crl.pem"), "list");
+        TlsFolder keys = Open();
+        File.Delete(_files.At("list"));
+        Assert.StartsWith("refused", Meet(keys.Take(), _files), StringComparison.Ordinal);
+    }
+
+    /// <summary>The metrics show that trouble, and no client can have been revoked.</summary>
+    [Fact]
+    public void A_server_that_asks_no_client_keeps_its_certificate_while_the_new_one_is_unusable()
+    {
+        TlsFolder keys = new(_files.Folder, "tls_dir", asksClients: false, new Log("mon", new ManualClock(), this));
+        TlsContext before = keys.Take();
+        File.WriteAllText(_files.At("server-key.pem"), "no key");
+        Assert.Same(before, keys.Take());
+        Assert.NotNull(keys.Trouble);
+    }
+
     [Fact]
     public void A_list_of_revoked_clients_may_be_in_DER_and_a_spoilt_one_is_reported()
     {

@@ -10,7 +10,8 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Shared.Tls.Keys;
 
 /// <summary>Keys of a server in a folder. The files have the names that QEMU uses: ca-cert.pem, server-cert.pem,
-/// server-key.pem, keys.psk, ca-crl.pem. They are read again before a handshake if they have changed. Safe on every
+/// server-key.pem, keys.psk, ca-crl.pem. They are read again before a handshake if they have changed. While they are
+/// unusable, a server that asks its clients admits none: the change may have been meant to revoke one. Safe on every
 /// thread.</summary>
 internal sealed class TlsFolder : ITlsContextSource
 {
@@ -43,7 +44,7 @@ internal sealed class TlsFolder : ITlsContextSource
             throw new OperatorException(ExitCode.Failed, $"{setting}: there is no TLS without OpenSSL: {missing}");
         }
         _stamp = StampOf();
-        _context = TryRead(out string whyNot)
+        _context = TryRead(isChanged: true, out string whyNot)
             ?? throw new OperatorException(ExitCode.Usage, $"{setting} = '{path}': {whyNot}");
     }
 
@@ -77,21 +78,39 @@ internal sealed class TlsFolder : ITlsContextSource
         lock (_lock)
         {
             FileStamp[] stamp = StampOf();
-            if (stamp.AsSpan().SequenceEqual(_stamp)) { return _context; }
+            bool isChanged = !stamp.AsSpan().SequenceEqual(_stamp);
+            // A read may have failed for a passing reason, such as a lack of descriptors.
+            if (!isChanged && _trouble is null) { return _context; }
             _stamp = stamp;
-            if (TryRead(out string whyNot) is { } changed) { (_context, _trouble) = (changed, null); }
-            else
+            if (TryRead(isChanged, out string whyNot) is { } usable)
             {
-                _trouble = $"the changed keys in {_path} cannot be used";
-                _log.Warn($"the keys in {_path} have changed and cannot be used, so the old ones stay: {whyNot}");
+                _context = usable;
+                _trouble = null;
             }
+            else if (isChanged) { OnUnusable(whyNot); }
             return _context;
         }
     }
 
+    private void OnUnusable(string whyNot)
+    {
+        _trouble = $"the changed keys in {_path} cannot be used";
+        if (!_asksClients)
+        {
+            _log.Warn($"the keys in {_path} have changed and cannot be used, so the old ones stay: {whyNot}");
+            return;
+        }
+        _log.Warn($"new TLS clients are refused until the keys in {_path} can be used again: {whyNot}");
+        // No handshake succeeds without a certificate and without secrets.
+        TlsContext? closed = TlsContext.TryCreate(new TlsServerOptions { Psks = PskTable.Parse("", out _) }, out _);
+        Invariant.Require(closed is not null);
+        _context = closed;
+    }
+
     private FileStamp[] StampOf() => Array.ConvertAll(Names, name => FileStamp.Of(Path.Combine(_path, name)));
 
-    private TlsContext? TryRead(out string whyNot)
+    /// <param name="isChanged">False if these files were tried before, and their faults are logged.</param>
+    private TlsContext? TryRead(bool isChanged, out string whyNot)
     {
         foreach (string name in Names)
         {
@@ -111,7 +130,10 @@ internal sealed class TlsFolder : ITlsContextSource
             psks = ReadSecrets(Path.Combine(_path, Names[3]), out whyNot);
             if (psks is null || (whyNot.Length > 0 && !_hasHadSecrets)) { return null; }
             // The old secrets must not stay: a client may have been removed.
-            if (whyNot.Length > 0) { _log.Warn($"clients without a sound line of keys.psk are refused: {whyNot}"); }
+            if (whyNot.Length > 0 && isChanged)
+            {
+                _log.Warn($"clients without a sound line of keys.psk are refused: {whyNot}");
+            }
             _hasHadSecrets = true;
         }
         bool isIncomplete = certificate is null != key is null || (_asksClients && certificate is not null
