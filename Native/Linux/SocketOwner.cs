@@ -13,7 +13,7 @@ internal static unsafe class SocketOwner
     /// <summary>Sizes of nlmsghdr, inet_diag_req_v2 and inet_diag_msg.</summary>
     private const int HeaderBytes = 16, RequestBytes = 56, AnswerBytes = 72;
 
-    /// <param name="fd">A connected socket of IPv4.</param>
+    /// <param name="fd">A connected socket of TCP.</param>
     /// <returns>Null if the user is unknown. That includes a closed peer, which the kernel may show as
     /// root's.</returns>
     public static uint? OfPeer(int fd)
@@ -21,24 +21,24 @@ internal static unsafe class SocketOwner
         SocketAddress own = default, peer = default;
         uint ownBytes = SocketAddress.MaxBytes, peerBytes = SocketAddress.MaxBytes;
         if (Libc.getsockname(fd, &own, ref ownBytes) != 0 || Libc.getpeername(fd, &peer, ref peerBytes) != 0
-            || peer.Family != Libc.AF_INET)
+            || peer.Family is not (Libc.AF_INET or Libc.AF_INET6))
         {
             return null;
         }
         Span<byte> message = stackalloc byte[1024];
-        WriteRequest(message, peer.ToInternet(), own.ToInternet());
+        WriteRequest(message, (byte)peer.Family, peer.ToInternet(), own.ToInternet());
         if (Exchange(message) < HeaderBytes + AnswerBytes || message[4] != SOCK_DIAG_BY_FAMILY) { return null; }
         ReadOnlySpan<byte> answer = message[HeaderBytes..];
         bool hasInode = BinaryPrimitives.ReadUInt32LittleEndian(answer[68..]) != 0;
         return answer[1] == TCP_ESTABLISHED && hasInode ? BinaryPrimitives.ReadUInt32LittleEndian(answer[64..]) : null;
     }
 
-    private static void WriteRequest(Span<byte> message, IPEndPoint from, IPEndPoint to)
+    private static void WriteRequest(Span<byte> message, byte family, IPEndPoint from, IPEndPoint to)
     {
         message.Clear();
         (message[0], message[4], message[6]) = (HeaderBytes + RequestBytes, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST);
         Span<byte> request = message.Slice(HeaderBytes, RequestBytes);
-        (request[0], request[1], request[4]) = (Libc.AF_INET, Libc.IPPROTO_TCP, 1 << TCP_ESTABLISHED);
+        (request[0], request[1], request[4]) = (family, Libc.IPPROTO_TCP, 1 << TCP_ESTABLISHED);
         BinaryPrimitives.WriteUInt16BigEndian(request[8..], (ushort)from.Port);
         BinaryPrimitives.WriteUInt16BigEndian(request[10..], (ushort)to.Port);
         _ = from.Address.TryWriteBytes(request[12..], out _);

@@ -3,6 +3,7 @@ using System.IO;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading;
+using Fastblock.Native.Linux;
 using Fastblock.Net.Transport.Tcp;
 using Xunit;
 
@@ -27,10 +28,12 @@ public sealed class LocalPeerTests
         using Socket accepted = listener.Accept();
         int fd = (int)accepted.SafeHandle.DangerousGetHandle();
         Assert.True(LocalPeer.IsBehind(fd));
+        Assert.Equal(Libc.geteuid(), LocalPeer.UserOf(fd));
         _ = peer.Send("commands that are not encrypted"u8);
         peer.LingerState = new LingerOption(true, 0);
         peer.Close();
         Assert.True(SpinWait.SpinUntil(() => !LocalPeer.IsBehind(fd), TimeSpan.FromSeconds(10)));
+        Assert.False(LocalPeer.IsRootOrOwnUser(fd)); // the kernel may show a closed socket as root's
     }
 
     [Fact]
@@ -45,6 +48,7 @@ public sealed class LocalPeerTests
         using Socket accepted = listener.Accept();
         peer.Close();
         Assert.True(LocalPeer.IsBehind((int)accepted.SafeHandle.DangerousGetHandle()));
+        Assert.Equal(Libc.geteuid(), LocalPeer.UserOf((int)accepted.SafeHandle.DangerousGetHandle()));
         File.Delete(path);
     }
 }
