@@ -351,6 +351,9 @@ internal enum SabotageKind
     /// <summary>A gateway executes I/O on a namespace that changed since the host identified it.</summary>
     NamespaceUnidentified,
 
+    /// <summary>A gateway serves a host that has no secret and is in no trusted network.</summary>
+    NvmeHostBelieved,
+
     /// <summary>A gateway leaves a host's writes in flight after its subsystem has lost the volume.</summary>
     WithdrawnHostWrites,
 

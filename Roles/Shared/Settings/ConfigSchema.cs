@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Access;
 
 namespace Fastblock.Roles.Shared.Settings;
 
@@ -190,6 +191,10 @@ internal static class ConfigSchema
             "Addresses at which hosts connect: over TCP, or with rdma:// before it over RDMA. All of them answer "
                 + "discovery, too.",
             c => c.Nvmf.Listen, (c, v) => c with { Nvmf = c.Nvmf with { Listen = v } }, AddressOfHosts),
+        ConfigKey.TextList("nvmf", "trust_network",
+            "Networks, as ADDR/BITS, in which every machine and user may connect as a host that has no secret.",
+            c => c.Nvmf.TrustNetwork, (c, v) => c with { Nvmf = c.Nvmf with { TrustNetwork = v } },
+            TrustedNetworks.WhyNot),
         ConfigKey.Text("nvmf", "name",
             "Name of this gateway in the cluster; empty = that of the machine.",
             c => c.Nvmf.Name, (c, v) => c with { Nvmf = c.Nvmf with { Name = v } }),
