@@ -81,7 +81,8 @@ internal static class SubsystemCommand
         Argument<string> name = NameArgument();
         Option<string[]> allow = new("--allow")
         {
-            Description = "NQN of a host that may connect ('cat /etc/nvme/hostnqn' there), or any; can be given again.",
+            Description = "NQN of a host that may connect ('cat /etc/nvme/hostnqn' there), and gets a secret; can be "
+                + "given again. any = every host in a trusted network.",
             HelpName = "HOSTNQN|any",
         };
         Option<string?> serial = new("--serial")
@@ -90,10 +91,12 @@ internal static class SubsystemCommand
             HelpName = "TEXT",
         };
         ManualCommand create = new("create", "Make a subsystem: volumes that hosts connect to together.",
-            "fastblock subsystem create db --allow any",
+            "fastblock subsystem create db",
             "fastblock subsystem create db --allow nqn.2014-08.org.nvmexpress:uuid:6fa459ea-ee8a-4ca4-894e-db77e160355e");
         create.Arguments.Add(name);
         create.Options.Add(allow);
+        Option<bool> noSecret = HostSecretOptions.NoSecretOption();
+        create.Options.Add(noSecret);
         create.Options.Add(serial);
         Option<string?> pool = new("--pool")
         {
@@ -109,16 +112,22 @@ internal static class SubsystemCommand
                 Serial = parsed.GetValue(serial) ?? "",
                 Pool = parsed.GetValue(pool) is { } owner ? ImageSpec.ParseName(owner, "pool") : "",
             };
+            List<string> secured = [];
             foreach (string text in string.Join(',', parsed.GetValue(allow) ?? []).Split(',', Listed))
             {
                 string host = HostOf(text);
-                if (host.Length == 0) { request.AnyHost = true; } else { request.Hosts.Add(host); }
+                if (host.Length == 0) { request.AnyHost = true; }
+                else if (parsed.GetValue(noSecret)) { request.Hosts.Add(host); }
+                else if (!secured.Contains(host)) { secured.Add(host); }
             }
-            return ClusterSession.Run(parsed, session => CreateAsync(session, request));
+            return ClusterSession.Run(parsed, session => CreateAsync(session, request, secured));
         });
     }
 
-    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, SubsystemCreateRequest request)
+    /// <param name="secured">Hosts that get secrets. The request lacks them, or gateways would believe them for a
+    /// moment.</param>
+    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, SubsystemCreateRequest request,
+        List<string> secured)
     {
         if (request.Pool.Length > 0 && await session.Calls.TryAsync(new() { PoolParts = new() { Name = request.Pool } })
             is { Code: ErrorCode.UpgradeNeeded })
@@ -130,9 +139,19 @@ internal static class SubsystemCommand
             "the subsystem was not made");
         SubsystemResult made = reply.SubsystemResult;
         string word = ShellText.Quote(request.Subsystem);
-        PrintResult(session, made, $"subsystem '{request.Subsystem}' made: {made.Nqn}, serial number {made.Serial}",
-            request.AnyHost || request.Hosts.Count > 0 ? $"add volumes: 'fastblock subsystem add {word} POOL/IMAGE'"
-            : $"no host may connect yet: 'fastblock subsystem allow {word} HOSTNQN', or 'any' instead of the NQN");
+        List<string> lines = [$"subsystem '{request.Subsystem}' made: {made.Nqn}, serial number {made.Serial}"];
+        List<HostAdmission> admitted = [];
+        foreach (string host in secured)
+        {
+            (_, HostAdmission one) = await HostAdmission.AllowAsync(session, request.Subsystem, host, isRenewed: false);
+            admitted.Add(one);
+            lines.AddRange(one.Lines());
+        }
+        bool believesHosts = request.AnyHost || request.Hosts.Count > 0;
+        if (believesHosts) { lines.Add(HostAdmission.NeedsTrust); }
+        lines.Add(believesHosts || secured.Count > 0 ? $"add volumes: 'fastblock subsystem add {word} POOL/IMAGE'"
+            : $"no host may connect yet: 'fastblock subsystem allow {word} HOSTNQN'");
+        PrintResult(session, made, admitted, lines);
         return ExitCode.Ok;
     }
 
@@ -297,10 +316,11 @@ internal static class SubsystemCommand
         Argument<string> name = NameArgument();
         Argument<string> host = new("HOSTNQN|any")
         {
-            Description = "NQN of the host, which 'cat /etc/nvme/hostnqn' shows there; any = every host.",
+            Description = "NQN of the host, which 'cat /etc/nvme/hostnqn' shows there; any = every host in a trusted "
+                + "network.",
         };
         ManualCommand command = new(verb, isDeny ? "Keep a host away from a subsystem, also if it is connected."
-                : "Let a host connect to a subsystem.",
+                : "Let a host connect to a subsystem: make its secret, and print its 'nvme connect' command.",
             $"fastblock subsystem {verb} db nqn.2014-08.org.nvmexpress:uuid:6fa459ea-ee8a-4ca4-894e-db77e160355e",
             isDeny ? "fastblock subsystem deny db any"
                 : "fastblock subsystem allow db nqn.2014-08.com.example:web1 --secret-file web1.secret");
@@ -321,9 +341,11 @@ internal static class SubsystemCommand
             };
             string done = (request.AnyHost, isDeny) switch
             {
-                (true, false) => $"every host may connect to subsystem '{request.Subsystem}'",
+                (true, false) => $"every host may connect to subsystem '{request.Subsystem}'; "
+                    + HostAdmission.NeedsTrust,
                 (true, true) => $"only hosts that are allowed by name may connect to subsystem '{request.Subsystem}'",
-                (false, false) => $"host {text} may connect to subsystem '{request.Subsystem}'",
+                (false, false) => $"host {text} may connect to subsystem '{request.Subsystem}'; "
+                    + HostAdmission.NeedsTrust,
                 _ => $"host {text} may not connect to subsystem '{request.Subsystem}' any more",
             };
             ControlRequest change = new() { SubsystemHost = request };
@@ -332,8 +354,26 @@ internal static class SubsystemCommand
                 change.HostSecret = new HostSecretRequest { Subsystem = request.Subsystem, Host = secured };
                 done = $"host {text} may connect to subsystem '{request.Subsystem}' if it proves who it is";
             }
-            return ClusterSession.Run(parsed, session => ChangeAsync(session, change, done));
+            if (secrets is null || request.AnyHost || change.HostSecret is not null)
+            {
+                return ClusterSession.Run(parsed, session => ChangeAsync(session, change, done));
+            }
+            return ClusterSession.Run(parsed, async session =>
+            {
+                if (!secrets.WantsNone(parsed)) { return await AllowAsync(session, request, secrets.WantsNew(parsed)); }
+                await HostAdmission.RequireNoSecretAsync(session, request.Subsystem, nqn);
+                return await ChangeAsync(session, change, done);
+            });
         });
+    }
+
+    private static async ReactorTask<ExitCode> AllowAsync(ClusterSession session, SubsystemHostRequest request,
+        bool isRenewed)
+    {
+        (SubsystemResult result, HostAdmission host) =
+            await HostAdmission.AllowAsync(session, request.Subsystem, request.Host, isRenewed);
+        PrintResult(session, result, [host], host.Lines());
+        return ExitCode.Ok;
     }
 
     // ---- gateways ----
@@ -376,12 +416,22 @@ internal static class SubsystemCommand
     }
 
     private static void PrintResult(ClusterSession session, SubsystemResult result, params string[] lines) =>
+        PrintResult(session, result, [], [.. lines]);
+
+    private static void PrintResult(ClusterSession session, SubsystemResult result, List<HostAdmission> admitted,
+        List<string> lines) =>
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
             json.WriteString("nqn", result.Nqn);
             json.WriteString("serial", result.Serial);
             if (result.Nsid > 0) { json.WriteNumber("nsid", result.Nsid); }
+            if (admitted.Count > 0)
+            {
+                json.WriteStartArray("hosts");
+                foreach (HostAdmission host in admitted) { host.WriteJson(json); }
+                json.WriteEndArray();
+            }
             json.WriteEndObject();
         }, output =>
         {

@@ -60,9 +60,10 @@ internal static class SubsystemListCommand
             List<string> names = [];
             foreach (string host in subsystem.Hosts)
             {
-                names.Add(subsystem.TryGetSecured(host, out SecuredHost one) ? $"{host} ({ProofOf(one)})" : host);
+                string proof = subsystem.TryGetSecured(host, out SecuredHost one) ? ProofOf(one) : "no secret";
+                names.Add($"{host} ({proof})");
             }
-            string hosts = subsystem.AnyHost ? "any host may connect"
+            string hosts = subsystem.AnyHost ? "any host may connect from a trusted network"
                 : names.Count == 0 ? "no host may connect ('fastblock subsystem allow')"
                 : $"hosts: {string.Join(", ", names)}";
             output.WriteLine($"subsystem {Nqns.Shorten(map.Cluster!.Uuid, subsystem.Nqn)}:");
@@ -87,6 +88,12 @@ internal static class SubsystemListCommand
                 string.Join(", ", gateway.AddressTexts()));
         }
         gateways.WriteTo(output);
+        string[] strict = [.. map.Fabrics.Gateways.Where(one => one.NeedsProof).Select(one => one.Name)];
+        if (strict.Length > 0 && subsystems.Any(one => one.BelievesHosts))
+        {
+            output.WriteLine("other machines need a secret at these gateways, which lack the setting trust_network: "
+                + string.Join(", ", strict));
+        }
     }
 
     private static string? OwnerOf(ClusterMap map, SubsystemInfo subsystem) =>
@@ -157,6 +164,7 @@ internal static class SubsystemListCommand
             json.WriteStartArray("addresses");
             foreach (string address in gateway.AddressTexts()) { json.WriteStringValue(address); }
             json.WriteEndArray();
+            json.WriteBoolean("needs_proof", gateway.NeedsProof);
             json.WriteNumber("started_ms", gateway.StartedMillis);
             json.WriteEndObject();
         }

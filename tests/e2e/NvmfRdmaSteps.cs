@@ -25,8 +25,8 @@ internal static class NvmfRdmaSteps
             Do($"(cat {config}; echo '[nvmf]'; echo 'listen = [\"rdma://10.0.2.15\"]') > {config}.nvmf; "
                 + $"! fastblock nvmf --name rdma -c {config}.nvmf"), StringComparison.Ordinal);
         _ = Do($"(fastblock nvmf --name rdma --core-mask 0x3 --poll sleep --listen {address}:4420 "
-            + $"--listen rdma://{address}:4420 --metrics 127.0.0.1:9420 & echo $! > /tmp/nvmf.pid; wait $!; "
-            + "echo $? > /tmp/nvmf.code) > /tmp/nvmf.log 2>&1 &");
+            + $"--listen rdma://{address}:4420 --trust-network {address}/24 --metrics 127.0.0.1:9420 & "
+            + "echo $! > /tmp/nvmf.pid; wait $!; echo $? > /tmp/nvmf.code) > /tmp/nvmf.log 2>&1 &");
         _ = guest.UntilRuns("grep 'metrics at' /tmp/nvmf.log || test -e /tmp/nvmf.code");
         Assert.Contains($"listening at rdma://{address}:4420", Do("cat /tmp/nvmf.log"), StringComparison.Ordinal);
 

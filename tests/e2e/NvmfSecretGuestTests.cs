@@ -26,6 +26,7 @@ public sealed class NvmfSecretGuestTests
         using NvmfProcess gateway = new(cluster, "a", "--core-mask", "0x3", "--listen", $"0.0.0.0:{wildcardPort}");
 
         Steps steps = new(cluster, gateway, guest);
+        steps.FollowAllow();
         steps.ProveOneWay();
         steps.ProveAtBoot();
         steps.ProveBothWays();
@@ -47,6 +48,17 @@ public sealed class NvmfSecretGuestTests
         /// <summary>A slow machine must not end a connection.</summary>
         private string ConnectCommand =>
             $"nvme connect -t tcp -a 127.0.0.1 -s {gateway.Port} -n {_subsystem} --keep-alive-tmo=120";
+
+        /// <summary>Runs the line that 'subsystem allow' prints, with the secret that it has made.</summary>
+        public void FollowAllow()
+        {
+            BecomeNewHost();
+            string line = cluster.Cli("subsystem", "allow", "db", _host, "--json").Json().GetProperty("hosts")[0]
+                .GetProperty("nvme_connect")[0].GetString()!;
+            _ = guest.UntilRuns($"{line} --keep-alive-tmo=120");
+            MoveData();
+            Disconnect();
+        }
 
         public void ProveOneWay()
         {
@@ -146,7 +158,7 @@ public sealed class NvmfSecretGuestTests
         public void UseLargeBlocks()
         {
             BecomeNewHost();
-            Allow();
+            Allow("--no-secret"); // QEMU connects for the guest, as the gateway's own user
             _ = Connect("");
             Assert.Equal("512", guest.Run($"blockdev --getss {DiskOf(1)}"));
             Assert.Equal("4096", guest.Run($"blockdev --getss {DiskOf(2)}"));

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Net;
+using System.Text.RegularExpressions;
 using Fastblock.Roles.Shared.HostKeys;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Unit.Nvmf.Kit;
@@ -57,6 +58,38 @@ public sealed class NvmfSecretTests
         }
     }
 
+    [Needs("openssl")]
+    public void One_command_makes_a_secret_and_prints_how_the_host_connects()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");
+        using NvmfProcess gateway = new(cluster, "a");
+        cluster.Cli("image", "create", "vol/disk", "--size", "16M").Ok();
+        string first = PrintedLine("create", "db", "--allow", Host.Nqn);
+        cluster.Cli("subsystem", "add", "db", "vol/disk").Ok();
+        Assert.Equal(first, PrintedLine("allow", "db", Host.Nqn));
+        Read(first);
+        string second = PrintedLine("allow", "db", Host.Nqn, "--new-secret");
+        Assert.NotEqual(first, second);
+        Read(second);
+        cluster.Cli("subsystem", "allow", "db", Host.Nqn, "--no-secret").Refused(5, "subsystem deny db");
+        cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn, "--no-secret").Ok();
+        cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn).Refused(5, "--new-secret");
+
+        string file = Path.Combine(cluster.Root, "disk.secret");
+        cluster.Cli("nvmf", "vol/disk", "--listen", "0.0.0.0:0").Refused(2, "--secret-file");
+        using NvmfProcess single = new(cluster, "b", "vol/disk", "--read-only", "--secret-file", file);
+        Shell.Until("the line for hosts", () => single.Log.Contains("nvme connect", StringComparison.Ordinal));
+        string kept = File.ReadAllText(file).Trim();
+        Assert.DoesNotContain(kept, single.Log, StringComparison.Ordinal);
+        Assert.Equal("600", Shell.Run("stat", "--format=%a", file).Output.Trim());
+        single.Kill();
+        single.StartAgain();
+        Read(single.Log.Replace("\"$(cat disk.secret)\"", kept, StringComparison.Ordinal));
+
+        string PrintedLine(params string[] arguments) => cluster.Cli(["subsystem", .. arguments, "--json"]).Json()
+            .GetProperty("hosts")[0].GetProperty("nvme_connect")[0].GetString()!;
+    }
+
     [Needs]
     public void The_initiator_of_SPDK_proves_who_it_is()
     {
@@ -78,6 +111,26 @@ public sealed class NvmfSecretTests
             "--no-huge", "-s", "512", "-q", "4", "-o", "4096", "-w", "randread", "-t", "1", "-c", "0x1", "-r",
             $"trtype:TCP adrfam:IPv4 traddr:127.0.0.1 trsvcid:{gateway.Port} subnqn:{nqn} hostnqn:{host.Nqn}",
             .. proof]).Output.Contains("IOPS", StringComparison.Ordinal);
+    }
+
+    /// <summary>Connects as a line of 'nvme connect' says, and reads a block.</summary>
+    private static void Read(string line)
+    {
+        Match words = Regex.Match(line, @"nvme connect -t tcp -a (\S+) -s (\d+) -n (\S+) .*--dhchap-secret (\S+)");
+        Assert.True(words.Success, line);
+        IPEndPoint address = IPEndPoint.Parse($"{words.Groups[1]}:{words.Groups[2]}");
+        string nqn = words.Groups[3].Value;
+        ProvingHost proof = new(Host.Nqn, nqn, words.Groups[4].Value);
+        Shell.Until("the gateway to know the secret", () =>
+        {
+            using SocketWire wire = new(address);
+            HostQueue queue = HostQueue.Over(wire);
+            return queue.Connect(Host, nqn).Status == 0 && proof.Prove(queue) == 0;
+        });
+        using SocketWire admin = new(address), io = new(address);
+        Queue<SocketWire> wires = new([admin, io]);
+        HostController host = HostController.Connect(wires.Dequeue, Host, nqn, keepAliveMillis: 0, proof: proof);
+        Shell.Until("the volume", () => host.Queues[0].Run(NvmeCommand.Read(1, 0, 8)).Status == 0);
     }
 
     /// <summary>Makes a subsystem for two hosts with secrets, and waits until the gateway knows it.</summary>

@@ -108,12 +108,13 @@ public sealed class NewHostTests
         }
     }
 
-    /// <summary>Connects and mounts at boot, as docs/operate/nvmf.md says.</summary>
+    /// <summary>Connects and mounts at boot, as docs/operate/nvmf.md says. The kernel of Debian 12 has no
+    /// authentication, and needs none at the gateway of its own machine.</summary>
     private static void MountVolume(DebianGuest guest)
     {
         _ = guest.Await("fastblock pool create disks --replicas 3 --pgs 1 --failure-domain osd");
         _ = guest.Run("fastblock image create disks/data --size 32M --timeout 200 "
-            + "&& fastblock subsystem create db --allow $(< /etc/nvme/hostnqn) --timeout 200 "
+            + "&& fastblock subsystem create db --allow $(< /etc/nvme/hostnqn) --no-secret --timeout 200 "
             + "&& fastblock subsystem add db disks/data --timeout 200");
         string disk = Regex.Match(guest.Run("fastblock subsystem ls --timeout 200"), @"/dev/disk/by-id/\S+").Value;
         _ = guest.Run($"echo --transport=tcp --traddr={guest.Address} --trsvcid=8009 --ctrl-loss-tmo=-1 "

@@ -58,6 +58,7 @@ internal sealed class GatewayCommands(MonFacts facts)
             RdmaAddresses = rdma,
             Host = request.Host,
             Client = client?.Name ?? "",
+            NeedsProof = request.NeedsProof && facts.Map.Cluster!.HasOwnLevel,
             IsAlive = !request.Stopping,
             IsStopped = request.Stopping,
         };

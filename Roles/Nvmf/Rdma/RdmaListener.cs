@@ -83,7 +83,12 @@ internal sealed class RdmaListener(Gateway gateway, NetAddress address, Log log)
             request.Reject(RdmaGreeting.Refusal(RdmaGreeting.NoResources));
             return;
         }
-        RdmaQueue queue = new(gateway, core, queueId, Math.Min(entries, NvmfLimits.RdmaEntries)) { Port = Record };
+        RdmaQueue queue = new(gateway, core, queueId, Math.Min(entries, NvmfLimits.RdmaEntries))
+        {
+            Port = Record,
+            // The kernel names no user of such a connection, so even this machine needs a trusted network.
+            IsTrusted = gateway.Options.Trusted.Contains(request.Peer.Address),
+        };
         MovedRequest moved = request.GiveAway();
         core.Reactor.Post(new Posted(() => queue.Start(moved, peer)));
     }

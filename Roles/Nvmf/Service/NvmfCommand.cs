@@ -7,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.FrontEnd;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -24,8 +25,8 @@ internal static class NvmfCommand
     {
         Argument<string?> image = new("POOL/IMAGE")
         {
-            Description = "Serve only this image, to every host that can connect. Without it: all subsystems of the "
-                + "cluster ('fastblock subsystem'). POOL/IMAGE@SNAP serves a snapshot, for reading only.",
+            Description = "Serve only this image. Without it: all subsystems of the cluster ('fastblock subsystem'). "
+                + "POOL/IMAGE@SNAP serves a snapshot, for reading only.",
             Arity = ArgumentArity.ZeroOrOne,
         };
         Option<string[]> listen = new("--listen")
@@ -40,6 +41,14 @@ internal static class NvmfCommand
             Description = "Name of the image's subsystem, as hosts give it. Default: made from POOL/IMAGE.",
             HelpName = "NQN",
         };
+        Option<string?> secret = new("--secret-file")
+        {
+            Description = "File with the secret that every host of the image needs. It is made if it is missing.",
+            HelpName = "FILE",
+        };
+        Option<string[]> trust = TrustedNetworks.CreateOption("nvmf");
+        trust.Description = "Let every machine and user in this network connect as a host that has no secret; may be "
+            + "given several times. Default: [nvmf] trust_network.";
         Option<bool> readOnly = new("--read-only") { Description = "No host may write to the image." };
         Option<string?> blockSize = VolumeAddition.BlockSizeOption();
         Option<string?> name = new("--name")
@@ -71,11 +80,11 @@ internal static class NvmfCommand
         };
         ManualCommand nvmf = new("nvmf", "Serve volumes over NVMe/TCP and NVMe/RDMA, until SIGINT or SIGTERM.",
             "fastblock nvmf vol/demo", "fastblock nvmf --listen 192.0.2.11:4420 --listen 192.0.2.11:8009",
-            "fastblock nvmf vol/demo --listen 192.0.2.11:4420 --read-only",
+            "fastblock nvmf vol/demo --listen 192.0.2.11:4420 --secret-file demo.secret",
             "fastblock nvmf --listen 192.0.2.11:4420 --listen rdma://192.0.2.11:4420");
         nvmf.Arguments.Add(image);
-        foreach (Option option in (Option[])[listen, nqn, readOnly, blockSize, name, cores, poll, rpc, metrics,
-            CommonOptions.ImageKey])
+        foreach (Option option in (Option[])[listen, secret, trust, nqn, readOnly, blockSize, name, cores, poll, rpc,
+            metrics, CommonOptions.ImageKey])
         {
             nvmf.Options.Add(option);
         }
@@ -94,6 +103,7 @@ internal static class NvmfCommand
                 Name = ImageSpec.ParseName(given.Length > 0 ? given : HostName.Full, "gateway"),
                 Listen = AddressesOf(parsed.GetValue(listen) ?? [], config, out List<NetAddress> rdma),
                 RdmaListen = rdma,
+                Trusted = TrustedNetworks.Of(parsed.GetValue(trust), config.Nvmf.TrustNetwork),
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Nvmf.CoreMask,
                 Poll = parsed.GetValue(poll) is string how ? PollOf(how) : config.Nvmf.Poll,
                 RpcSocket = SocketOf(parsed.GetValue(rpc) ?? ""),
@@ -109,8 +119,24 @@ internal static class NvmfCommand
                 throw new OperatorException(ExitCode.Usage,
                     "--block-size needs an image: volumes of subsystems get theirs from 'fastblock subsystem add'");
             }
+            options = options with { Secret = SecretOf(parsed.GetValue(secret), options) };
             return FrontEndProcess.Run(parsed, options, process => NvmfService.RunAsync(process, options));
         });
+    }
+
+    /// <summary>Returns the secret of a single image's hosts. Throws if an address is of no use without one.</summary>
+    private static ImageHostSecret? SecretOf(string? path, NvmfServeOptions options)
+    {
+        if (path is not null && options.Image is null)
+        {
+            throw new OperatorException(ExitCode.Usage,
+                "--secret-file needs an image: hosts of subsystems get their secrets from 'fastblock subsystem allow'");
+        }
+        if (path is not null) { return new ImageHostSecret(path); }
+        if (options.Image is null || !options.NeedsProof) { return null; }
+        throw new OperatorException(ExitCode.Usage, $"hosts on other machines need a secret for '{options.Image}': "
+            + "--secret-file FILE makes one. Or serve only this machine with --listen 127.0.0.1, or everybody in a "
+            + $"network with {TrustedNetworks.OptionName} ADDR/BITS");
     }
 
     private static List<NetAddress> AddressesOf(string[] listen, FastblockConfig config, out List<NetAddress> rdma)

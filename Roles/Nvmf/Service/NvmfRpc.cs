@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -9,6 +10,7 @@ using Fastblock.Roles.Client.Images.Routing;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Target;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -59,6 +61,9 @@ internal sealed class NvmfRpc : IRpcMethods
         };
     }
 
+    /// <summary>True if the gateway listens for other machines, and trusts no network.</summary>
+    public required bool NeedsProof { get; init; }
+
     public async ReactorTask<Action<Utf8JsonWriter>?> CallAsync(string method, RpcParameters parameters) =>
         _methods.TryGetValue(method, out Func<RpcParameters, ReactorTask<Action<Utf8JsonWriter>>>? run)
             ? await run(parameters) : null;
@@ -75,6 +80,7 @@ internal sealed class NvmfRpc : IRpcMethods
         // Model, limits and ANA are the same for all subsystems.
         given.Ignore("tgt_name", "model_number", "max_namespaces", "ana_reporting", "min_cntlid", "max_cntlid");
         given.End();
+        if (request.AnyHost) { RequireTrust("'allow_any_host'"); }
         return await AskAsync(new ControlRequest { SubsystemCreate = request }, "the subsystem was not made");
     }
 
@@ -138,6 +144,10 @@ internal sealed class NvmfRpc : IRpcMethods
         }
         given.Ignore("tgt_name");
         given.End();
+        if (!deny && change.HostSecret is null && !IsSecured(request))
+        {
+            RequireTrust("a host without 'dhchap_key' or 'psk'");
+        }
         return await AskAsync(change, "nothing was changed");
     }
 
@@ -151,6 +161,7 @@ internal sealed class NvmfRpc : IRpcMethods
         };
         given.Ignore("tgt_name");
         given.End();
+        if (!request.Deny) { RequireTrust("'allow_any_host'"); }
         return await AskAsync(new ControlRequest { SubsystemHost = request }, "nothing was changed");
     }
 
@@ -219,6 +230,18 @@ internal sealed class NvmfRpc : IRpcMethods
         _ = await _session.Mon.WaitForEpochAsync(new Epoch(reply.Revision), AnswerNanos);
         await _session.Reactor.Delay(0);
         return reply;
+    }
+
+    private bool IsSecured(SubsystemHostRequest request) =>
+        _gateway.Subsystems.Any(one => one.Nqn == request.Subsystem && one.TryGetSecured(request.Host, out _));
+
+    /// <summary>Refuses hosts that this gateway would not serve at its addresses. The answer of a method has no room
+    /// for a secret, or for a note.</summary>
+    private void RequireTrust(string what)
+    {
+        if (!NeedsProof) { return; }
+        throw Refused($"{what} needs a trusted network: start this gateway with {TrustedNetworks.OptionName} "
+            + "ADDR/BITS, or give each host a secret");
     }
 
     private void Require(string nqn)

@@ -1,7 +1,10 @@
 using System.Collections.Generic;
+using System.Linq;
+using System.Net;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.FrontEnd;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Nvmf.Service;
@@ -21,6 +24,12 @@ internal sealed record NvmfServeOptions() : FrontEndOptions("nvmf")
     /// <summary>True if hosts see that image in blocks of 4,096 bytes.</summary>
     public bool HasLargeBlocks { get; init; }
 
+    /// <summary>The secret that every host of that image needs; null = none.</summary>
+    public ImageHostSecret? Secret { get; init; }
+
+    /// <summary>Networks whose hosts need no secret.</summary>
+    public TrustedNetworks Trusted { get; init; } = TrustedNetworks.None;
+
     /// <summary>Name of the gateway in the cluster.</summary>
     public required string Name { get; init; }
 
@@ -29,6 +38,10 @@ internal sealed record NvmfServeOptions() : FrontEndOptions("nvmf")
 
     /// <summary>The same for RDMA. Both lists together have at least one.</summary>
     public IReadOnlyList<NetAddress> RdmaListen { get; init; } = [];
+
+    /// <summary>True if the gateway listens for other machines, and trusts no network.</summary>
+    public bool NeedsProof =>
+        Trusted.IsEmpty && (RdmaListen.Count > 0 || Listen.Any(one => !IPAddress.IsLoopback(one.Address)));
 
     public WaitStrategy Poll { get; init; } = WaitStrategy.Adaptive;
 

@@ -81,8 +81,13 @@ internal sealed class NvmfService
             FollowsRecords = only is null,
         };
         await UnlessEndingAsync(() => backend.Snapshots.LoadAsync(only is null ? [.. map.Fabrics.Subsystems] : [only]));
-        Gateway gateway = new(cores.ConvertAll(core => core.Target),
-            new GatewayOptions { Version = ThisAssembly.Version }, backend, log)
+        GatewayOptions rules = new()
+        {
+            Version = ThisAssembly.Version,
+            Trusted = _options.Trusted,
+            SecretOfAll = _options.Secret?.Secrets,
+        };
+        Gateway gateway = new(cores.ConvertAll(core => core.Target), rules, backend, log)
         {
             Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true),
         };
@@ -108,8 +113,11 @@ internal sealed class NvmfService
             {
                 gateway.Options = gateway.Options with { Number = number };
                 log.Info($"gateway '{_options.Name}' has number {number}");
-            }, OnLost, log);
-            _registration.OnDenied = gateway.SetPaused;
+            }, OnLost, log)
+            {
+                NeedsProof = _options.Trusted.IsEmpty,
+                OnDenied = gateway.SetPaused,
+            };
             if (_process.IsEnding) { _registration.GiveUp(); }
             await UnlessEndingAsync(_registration.StartAsync);
             if (_process.IsEnding) { return await StopAsync(gateway, cores); }
@@ -121,6 +129,10 @@ internal sealed class NvmfService
         backend.Snapshots.OnLearned = records.RunSoon;
         records.Start();
         foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
+        if (!_options.Trusted.IsEmpty && _options.Secret is null)
+        {
+            log.Info($"hosts without a secret are served from {_options.Trusted}");
+        }
         if (only is not null)
         {
             log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
@@ -191,9 +203,11 @@ internal sealed class NvmfService
     }
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
-    private static string ConnectLine(PortRecord port, string nqn) =>
-        $"nvme connect -t {(port.IsRdma ? "rdma" : "tcp")} -a {port.Address.Address} -s {port.Address.Port} "
-            + $"-n {ShellText.Quote(nqn)}";
+    private string ConnectLine(PortRecord port, string nqn)
+    {
+        string line = NvmeConnect.Line(port.Address, port.IsRdma, nqn);
+        return _options.Secret is { } secret ? $"{line} {secret.ConnectOption}" : line;
+    }
 
     private void WarnIfInUse(ClusterMap map, SubsystemInfo only, Log log)
     {
@@ -279,7 +293,8 @@ internal sealed class NvmfService
     private RpcServer? Manage(NvmfCore first, Gateway gateway)
     {
         if (_options.RpcSocket.Length == 0) { return null; }
-        RpcServer rpc = new(first.Streams, new NvmfRpc(_session, gateway, first.Volumes.Links));
+        NvmfRpc methods = new(_session, gateway, first.Volumes.Links) { NeedsProof = _options.NeedsProof };
+        RpcServer rpc = new(first.Streams, methods);
         Errno error = rpc.Listen(_options.RpcSocket);
         return error == Errno.None ? rpc
             : throw OperatorException.FromErrno(error, $"cannot listen on {_options.RpcSocket}");

@@ -43,6 +43,9 @@ internal sealed class Registration(ClusterSession session, string name, IReadOnl
     /// again.</summary>
     public Action<bool>? OnDenied { get; set; }
 
+    /// <inheritdoc cref="GatewayInfo.NeedsProof"/>
+    public required bool NeedsProof { get; init; }
+
     /// <summary>Registers the gateway, however long the monitors need, and goes on renewing. Ends early after
     /// <see cref="GiveUp"/>.</summary>
     public async ReactorTask StartAsync()
@@ -137,6 +140,7 @@ internal sealed class Registration(ClusterSession session, string name, IReadOnl
             Stopping = isStopping,
             Version = ThisAssembly.Version,
             ServedEpoch = served.Value,
+            NeedsProof = NeedsProof,
         };
         foreach (PortRecord port in ports)
         {

@@ -255,6 +255,7 @@ internal sealed partial class Gateway
         {
             Subsystem = subsystem,
             Port = queue.Port,
+            IsTrusted = queue.IsTrusted,
             QueuesGranted = MostQueuesOf(subsystem),
         };
         _controllers.Add(id, controller);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Transport.Tls;
 using Fastblock.Roles.Nvmf.Paths;
@@ -13,6 +14,9 @@ namespace Fastblock.Roles.Nvmf.Target;
 /// and cannot disturb the host whose name it uses.</content>
 internal sealed partial class Gateway
 {
+    private const string NoSecret = "it has no secret, and is in no trusted network: 'fastblock subsystem allow NAME "
+        + "HOSTNQN --new-secret' makes one; or give this gateway the setting trust_network";
+
     private readonly Dictionary<string, SubsystemSecrets> _secrets = new(StringComparer.Ordinal);
 
     private readonly TlsKeys _tlsKeys = new();
@@ -97,8 +101,17 @@ internal sealed partial class Gateway
             SayRefused(queue.Peer, data, $"it has the TLS key of {queue.Proved.Host}");
             return NvmeStatus.ConnectHost;
         }
-        if (!subsystem.TryGetSecured(data.Host, out _)) { return NvmeStatus.Success; }
-        if (LacksSecretsOf(subsystem) || !_secrets[subsystem.Nqn].Hosts.TryGetValue(data.Host, out secrets))
+        if (subsystem.Nqn == Nqns.Discovery) { return NvmeStatus.Success; } // its log hides what the peer cannot use
+        if (Options.SecretOfAll is null && !subsystem.TryGetSecured(data.Host, out _))
+        {
+            if (queue.IsTrusted || Sabotage.Is(SabotageKind.NvmeHostBelieved)) { return NvmeStatus.Success; }
+            SayRefused(queue.Peer, data, NoSecret);
+            // Not for good: Linux then keeps the disks of a host that reconnects, until its network is trusted.
+            return NvmeStatus.ConnectHost & ~NvmeStatus.DoNotRetry;
+        }
+        secrets = Options.SecretOfAll;
+        if (secrets is null
+            && (LacksSecretsOf(subsystem) || !_secrets[subsystem.Nqn].Hosts.TryGetValue(data.Host, out secrets)))
         {
             SayRefused(queue.Peer, data, "the monitors have not told its secret yet");
             return NvmeStatus.ConnectBusy;

@@ -134,9 +134,19 @@ internal sealed partial class Gateway
     public byte[] DiscoveryPage(NvmfController controller)
     {
         List<SubsystemInfo> allowed = [];
+        bool lacksSecret = false;
         foreach (SubsystemInfo subsystem in _subsystems.Values)
         {
-            if (IsListed(subsystem) && subsystem.Admits(controller.Host.Host)) { allowed.Add(subsystem); }
+            if (!IsListed(subsystem) || !subsystem.Admits(controller.Host.Host)) { continue; }
+            if (controller.IsTrusted || subsystem.TryGetSecured(controller.Host.Host, out _))
+            {
+                allowed.Add(subsystem);
+            }
+            else { lacksSecret = true; }
+        }
+        if (lacksSecret && allowed.Count == 0 && Options.SecretOfAll is null)
+        {
+            SayRefused(controller.Address, controller.Host, NoSecret);
         }
         // A host elsewhere cannot use an address of this machine alone.
         bool isHere = controller.Port is not { } port || IPAddress.IsLoopback(port.Address.Address);

@@ -51,7 +51,7 @@ internal sealed partial class Gateway
     public TargetCore CoreOf(ushort queueId) => queueId == 0 ? First : _cores[(queueId - 1) % _cores.Count];
 
     /// <summary>Begins a connection on a stream that is no socket, as tests have them.</summary>
-    public TcpQueue Connect() => new(this, First);
+    public TcpQueue Connect(bool isTrusted) => new(this, First) { IsTrusted = isTrusted };
 
     /// <summary>Any core: called when a connection was refused because the core has the most.</summary>
     public void OnFull(int most)

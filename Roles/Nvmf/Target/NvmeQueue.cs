@@ -77,6 +77,10 @@ internal abstract class NvmeQueue : TimerEntry
     /// <summary>Address of the host; empty if unknown.</summary>
     public string Peer { get; protected set; } = "";
 
+    /// <summary>True if the peer is root or the gateway's user on this machine, or is in a trusted network. Only such a
+    /// peer may connect as a host that has no secret.</summary>
+    public bool IsTrusted { get; init; }
+
     /// <summary>Address at which the host has connected; null if unknown.</summary>
     public PortRecord? Port { get; set; }
 

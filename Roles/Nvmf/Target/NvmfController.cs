@@ -40,6 +40,9 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
     /// <summary>Address at which the host has connected.</summary>
     public PortRecord? Port { get; init; }
 
+    /// <inheritdoc cref="NvmeQueue.IsTrusted"/>
+    public bool IsTrusted { get; init; }
+
     /// <summary>True if all its queues are over RDMA; otherwise all are over TCP.</summary>
     public bool IsRdma => Port is { IsRdma: true };
 

@@ -97,7 +97,7 @@ internal sealed class TargetCore : IIterationHook
             gateway.OnFull(MaxConnections);
             return;
         }
-        TcpQueue queue = new(gateway, this) { Port = port };
+        TcpQueue queue = new(gateway, this) { Port = port, IsTrusted = gateway.Options.Trusted.Admits(fd) };
         SocketStream stream = new(queue);
         TcpStream socket = _streams!.Adopt(fd, stream);
         if (port.Address.IsWildcard && socket.OwnAddress is { } own)
@@ -112,7 +112,7 @@ internal sealed class TargetCore : IIterationHook
     /// <summary>Begins anew with a connection whose host begins with TLS.</summary>
     public void AcceptTls(Gateway gateway, MovedSocket moved, TcpQueue before, ITlsContextSource contexts)
     {
-        TcpQueue queue = new(gateway, this) { Port = before.Port };
+        TcpQueue queue = new(gateway, this) { Port = before.Port, IsTrusted = before.IsTrusted };
         TlsByteStream tls = new(Reactor, queue, queue, contexts);
         SocketStream socket = new(tls);
         tls.Attach(socket);

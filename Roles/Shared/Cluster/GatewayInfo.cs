@@ -38,6 +38,10 @@ internal sealed record GatewayInfo
     /// <summary>Name of the key that the gateway came with; empty = none.</summary>
     public string Client { get; init; } = "";
 
+    /// <summary>True if the gateway is known to trust no network: hosts on other machines need a secret or
+    /// TLS.</summary>
+    public bool NeedsProof { get; init; }
+
     /// <summary>True if the gateway was heard within its time to live.</summary>
     public bool IsAlive { get; init; }
 
@@ -97,6 +101,7 @@ internal sealed record GatewayInfo
             RdmaAddresses = rdma,
             Host = record.Host,
             Client = record.Client,
+            NeedsProof = record.NeedsProof,
             IsAlive = record.Alive,
             IsStopped = record.Stopped,
             StartedMillis = record.StartedMs,
@@ -114,6 +119,7 @@ internal sealed record GatewayInfo
             Instance = UuidBytes.ToBytes(Instance),
             Host = Host,
             Client = Client,
+            NeedsProof = NeedsProof,
             Alive = IsAlive,
             Stopped = IsStopped,
             StartedMs = StartedMillis,

@@ -33,6 +33,9 @@ internal sealed record SubsystemInfo
     /// <summary>True if every host may connect.</summary>
     public bool AnyHost { get; init; }
 
+    /// <summary>True if hosts without a secret may connect. Gateways serve those only if they trust the peer.</summary>
+    public bool BelievesHosts => AnyHost || Hosts.Count > Secured.Count;
+
     /// <summary>The owner as it is recorded; 0 = none. Older versions record none: see <see cref="OwnerIn"/>.</summary>
     public PoolId Pool { get; init; }
 

@@ -1,4 +1,6 @@
+using System;
 using System.Text;
+using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 
 namespace Fastblock.Roles.Shared.HostKeys;
@@ -13,6 +15,15 @@ internal sealed class ChapSecret
     private readonly byte[] _secret;
 
     private ChapSecret(DigestKind? digest, byte[] secret) => (_digest, _secret) = (digest, secret);
+
+    /// <summary>Returns the text of a new secret, as <c>nvme gen-dhchap-key -m 1</c> would.</summary>
+    public static string Generate()
+    {
+        const int Sha256 = 1;
+        Span<byte> secret = stackalloc byte[32];
+        KernelSecrets.Instance.Fill(secret);
+        return SecretText.Write(Prefix, Sha256, secret);
+    }
 
     /// <returns>Null, or what is wrong with the text.</returns>
     public static string? Read(string text, out ChapSecret? secret)

@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Text;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Shared.HostKeys;
 
@@ -10,6 +11,28 @@ namespace Fastblock.Roles.Shared.HostKeys;
 internal static class SecretFile
 {
     public const string StandardInput = "-";
+
+    /// <summary>Reads a secret of DH-HMAC-CHAP. A missing file is first made with a new one, for its owner
+    /// alone.</summary>
+    public static string ReadOrMake(string path)
+    {
+        if (path == StandardInput || Path.Exists(path)) { return Read(path, isTls: false); }
+        string draft = $"{path}.{Guid.NewGuid():N}";
+        try
+        {
+            byte[] line = Encoding.ASCII.GetBytes(ChapSecret.Generate() + "\n");
+            DurableFile.WriteDraft(draft, line, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+            File.Move(draft, path, overwrite: false);
+            DurableFile.SyncFolderOf(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            if (File.Exists(draft)) { File.Delete(draft); }
+            ExitCode code = failure is UnauthorizedAccessException ? ExitCode.Permission : ExitCode.Usage;
+            throw new OperatorException(code, $"no secret can be written to '{path}': {failure.Message}");
+        }
+        return Read(path, isTls: false);
+    }
 
     /// <summary>Reads one secret, and checks it. May wait for a pipe. Every failure names the file.</summary>
     /// <param name="path">Or <see cref="StandardInput"/>.</param>

@@ -9,6 +9,9 @@ internal sealed record NvmfConfig
     /// <summary>Addresses at which hosts connect.</summary>
     public IReadOnlyList<string> Listen { get; init; } = ["127.0.0.1:4420", "127.0.0.1:8009"];
 
+    /// <summary>Networks whose hosts need no secret.</summary>
+    public IReadOnlyList<string> TrustNetwork { get; init; } = [];
+
     /// <summary>Name of the gateway in the cluster; empty = that of the machine.</summary>
     public string Name { get; init; } = "";
 

@@ -15,6 +15,7 @@ using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Rdma;
 using Fastblock.Roles.Nvmf.Target;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Integration.Rdma;
 using Fastblock.Tests.Unit.Client;
@@ -52,7 +53,8 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
         Guid instance = Guid.NewGuid();
         MonClient mon = new(Cores[0].Reactor, new FakeCluster(),
             new MonClientOptions { Mons = [Ports[0].Address], Instance = instance }, new Prng(1));
-        Gateway = new Gateway(Cores, new GatewayOptions { Number = 1 }, this, _log);
+        GatewayOptions options = new() { Number = 1, Trusted = TrustedNetworks.Parse(["127.0.0.0/8"]) };
+        Gateway = new Gateway(Cores, options, this, _log);
         Gateway.Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true);
         Gateway.Keeper = new PathKeeper(Cores[0].Reactor, mon, instance, Gateway, _log);
         Gateway.Serve([TargetBench.Subsystem], Ports);
@@ -93,7 +95,7 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
 
     public MemoryWire ConnectByTcp()
     {
-        TcpQueue queue = Gateway.Connect();
+        TcpQueue queue = Gateway.Connect(isTrusted: true);
         _streams.Add(new FakeStream(queue));
         queue.Start(_streams[^1]);
         return new MemoryWire(_streams[^1], Pump);

@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.HostKeys;
 using Fastblock.Tests.Unit.Nvmf.Kit;
@@ -42,6 +43,14 @@ public sealed class RdmaHostTests : IDisposable
             Assert.Equal(data, host.Queues[1 - block % 2].Run(NvmeCommand.Read(1, block, blocks)).Ok().Received);
         }
         _bench.AssertAtRest();
+    }
+
+    [Fact]
+    public void A_host_without_a_secret_needs_a_trusted_network()
+    {
+        const int NotAllowed = 0x184;
+        _bench.Gateway.Options = _bench.Gateway.Options with { Trusted = TrustedNetworks.Parse(["192.0.2.0/24"]) };
+        Assert.Equal(NotAllowed, HostQueue.Over(_bench.Connect()).Connect(First, TargetBench.Nqn).Status);
     }
 
     [Fact]

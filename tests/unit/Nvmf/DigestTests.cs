@@ -67,7 +67,7 @@ public sealed class DigestTests : IVolumeBackend
 
     private MemoryWire Connect(Gateway gateway)
     {
-        TcpQueue queue = gateway.Connect();
+        TcpQueue queue = gateway.Connect(isTrusted: true);
         FakeStream stream = new(queue);
         queue.Start(stream);
         _streams.Add(stream);

@@ -71,6 +71,9 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
 
     public TenantPart? PartOf(PoolId pool) => PerMille is { } part ? new TenantPart(pool, part) : null;
 
+    /// <summary>True if further connections come from a trusted network.</summary>
+    public bool IsTrusted { get; set; } = true;
+
     public bool HasOtherGateway { get; set; }
     public bool GrantsReservations { get; set; }
 
@@ -118,7 +121,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
 
     public MemoryWire ConnectAt(PortRecord? port, string peer = "")
     {
-        TcpQueue queue = Gateway.Connect();
+        TcpQueue queue = Gateway.Connect(IsTrusted);
         queue.Port = port;
         FakeStream stream = new(queue);
         _streams.Add(stream);
@@ -129,7 +132,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     /// <summary>A connection whose host begins with TLS.</summary>
     public TlsWire ConnectByTls(string identity, byte[] key)
     {
-        TcpQueue queue = Gateway.Connect();
+        TcpQueue queue = Gateway.Connect(IsTrusted);
         TlsByteStream tls = new(Reactor, queue, queue, Gateway.TlsContexts!);
         FakeStream stream = new(tls);
         _streams.Add(stream);
