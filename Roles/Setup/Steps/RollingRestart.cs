@@ -83,6 +83,7 @@ internal sealed class RollingRestart(ThisHost host, bool isAlone)
             if (unfinished is not null && gone.Contains(unfinished)) { NoteRenewing(unfinished = null, 0); }
         }
         stopped.ForEach(_servers.Start);
+        if (!isForced) { NvmeLockouts.RequireNone(host, Name); }
         foreach (Server server in running.Union(stopped).Where(server => IsUnknown(server, map)).ToArray())
         {
             ClusterCalls.Tell($"{server.Name} is passed over: the cluster does not have it. If it was removed, stop "
