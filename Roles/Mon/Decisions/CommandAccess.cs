@@ -197,8 +197,8 @@ internal sealed class CommandAccess(MonFacts facts)
         return null;
     }
 
-    /// <summary>An offer under the NQN of a subsystem makes its number 1 a reused one, which can fail I/O of its
-    /// hosts. The offer of volume 1 itself changes nothing.</summary>
+    /// <summary>An offer under the NQN of a subsystem uses up its number 1, and its hosts could take the image for one
+    /// of theirs. The offer of volume 1 itself changes nothing.</summary>
     private MonVerdict? WhyNotNqn(ImageOfferRequest offer, ClientInfo client)
     {
         bool isAllowed = !Map.Fabrics.TryGetSubsystem(offer.Nqn, out SubsystemInfo? subsystem)

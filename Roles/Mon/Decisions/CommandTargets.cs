@@ -37,7 +37,6 @@ internal sealed class CommandTargets(MonFacts facts)
         CommandOneofCase.ImageRenew =>
             Image(request.ImageRenew.Generation > 0 ? "write to" : "read", request.ImageRenew.Image),
         CommandOneofCase.ImageOffer => Image("serve", request.ImageOffer.Image),
-        CommandOneofCase.HostView => Image("serve", request.HostView.Image),
         CommandOneofCase.Reservation => Image("write to", request.Reservation.Image),
         CommandOneofCase.ImageCreateUnfinished => [Pool("make images in", request.ImageCreateUnfinished.Pool)],
         CommandOneofCase.ImageCreateShared => [Pool("make images in", request.ImageCreateShared.Pool)],

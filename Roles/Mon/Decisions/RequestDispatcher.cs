@@ -317,7 +317,6 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
             ControlRequest.CommandOneofCase.NamespaceRemove => _subsystems.Remove(request.NamespaceRemove),
             ControlRequest.CommandOneofCase.ImageOffer => _subsystems.Offer(request.ImageOffer),
-            ControlRequest.CommandOneofCase.HostView => _subsystems.View(request.HostView, NameOf(caller)),
             ControlRequest.CommandOneofCase.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost, rights),
             ControlRequest.CommandOneofCase.HostSecret => _hostSecrets.Set(request.HostSecret, rights),
             ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),

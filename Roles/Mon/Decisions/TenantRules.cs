@@ -21,7 +21,7 @@ internal sealed class TenantRules(MonFacts facts)
     /// the answer does not tell whether a foreign name is taken.</summary>
     public MonVerdict? WhyNotName(ControlRequest request, ClientInfo key)
     {
-        string? name = request.SubsystemCreate?.Subsystem ?? request.ImageOffer?.Nqn ?? request.HostView?.Nqn;
+        string? name = request.SubsystemCreate?.Subsystem ?? request.ImageOffer?.Nqn;
         if (!Map.HasTenants || name is null || Nqns.Resolve(Map.Cluster!.Uuid, name) is not { } nqn
             || TenantPart.ServesAll(key) || Sabotage.Is(SabotageKind.TenantNamesFree))
         {

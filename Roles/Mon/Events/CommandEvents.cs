@@ -41,7 +41,7 @@ internal static class CommandEvents
     {
         CommandOneofCase.OsdNew or CommandOneofCase.OsdBoot or CommandOneofCase.OsdStop or CommandOneofCase.NodeKey
             or CommandOneofCase.ImageAcquire or CommandOneofCase.ImageRelease or CommandOneofCase.GatewayAnnounce
-            or CommandOneofCase.ImageOffer or CommandOneofCase.HostView or CommandOneofCase.ImageProgress
+            or CommandOneofCase.ImageOffer or CommandOneofCase.ImageProgress
             or CommandOneofCase.ImageAttach or CommandOneofCase.ImageDetach => null,
         CommandOneofCase.LabelChange or CommandOneofCase.ImageRenew or CommandOneofCase.PairPermit => null,
         CommandOneofCase.WorkPoll or CommandOneofCase.JobStep or CommandOneofCase.SeriesChange

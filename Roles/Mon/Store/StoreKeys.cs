@@ -58,9 +58,6 @@ internal static class StoreKeys
     /// <summary>The same for gateways of one image.</summary>
     public const string NsidOffers = "nsid/offer/";
 
-    /// <summary>The same for the images that hosts have identified.</summary>
-    public const string NsidViews = "nsid/view/";
-
     /// <summary>WithdrawalsRecord: volumes that a gateway may still write to for a removed host.</summary>
     public const string Withdrawals = "withdrawals";
 

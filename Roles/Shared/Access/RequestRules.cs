@@ -128,7 +128,6 @@ internal static class RequestRules
         Case.GatewayAnnounce => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         // A gateway may offer an image read-only.
         Case.ImageOffer => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        Case.HostView => new(Right.Read, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.Reservation => new(Right.Write, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
 
         Case.RepoAdd => new(Right.Admin, By.Leader, Needs.Sites, TakesId: false, ListsPeers: false),
