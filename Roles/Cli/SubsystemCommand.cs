@@ -207,8 +207,8 @@ internal static class SubsystemCommand
         };
         Option<uint> nsid = new("--nsid")
         {
-            Description = "Number of the volume in the subsystem, 1 to 1024 (default: its former one, or the next "
-                + "that no other image has had).",
+            Description = "Number of the volume in the subsystem, 1 to 1024, which no other image has had (default: "
+                + "its former one, or the next unused one).",
             HelpName = "N",
         };
         Option<string?> blockSize = VolumeAddition.BlockSizeOption();
@@ -253,11 +253,6 @@ internal static class SubsystemCommand
         }
         ControlReply reply = await session.Calls.TryAsync(request);
         ClusterSession.Require(VolumeAddition.Explain(request, reply), $"'{spec}' was not added");
-        if (reply.SubsystemResult.Reused)
-        {
-            Console.Error.WriteLine($"fastblock: volume number {reply.SubsystemResult.Nsid} has stood for another "
-                + $"image: {NamespaceInfo.ReuseDanger}");
-        }
         NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot, HasLargeBlocks: hasLargeBlocks);
         string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id, added.Variant));
         List<string> lines =

@@ -110,6 +110,7 @@ internal static class SubsystemListCommand
             bool isThere = TryFindImage(map, volume, view, out string name, out ImageInfo? image);
             string blocks = volume.HasLargeBlocks ? " (4K blocks)" : "";
             if (volume.IsReadOnly) { name += " (read-only)"; }
+            if (volume.IsReused) { name += " (not served: reused number)"; }
             table.Add(volume.Nsid.ToString(CultureInfo.InvariantCulture), name,
                 isThere ? SizeText.Format(image!.SizeBytes) + blocks : "-", isThere ? ServerOf(map, image!) : "-",
                 DeviceOf(map, volume));

@@ -257,20 +257,28 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         _cluster.Cli("subsystem", "rm", "hung", "--force").Ok();
     }
 
-    /// <summary>Goal: an operator who reuses a volume number is warned, and scripts go on.</summary>
+    /// <summary>Goal: neither a number nor an NQN gets a second image, even one with the name of the first.</summary>
     [Fact]
-    public void A_reused_volume_number_is_warned_of()
+    public void A_volume_number_gets_no_second_image()
     {
         _cluster.Cli("subsystem", "create", "reuse").Ok();
-        foreach ((string image, bool isReused) in ((string, bool)[])[("vol/before", false), ("vol/after", true)])
+        _cluster.Cli("image", "create", "vol/twice", "--size", "1M").Ok();
+        _cluster.Cli("subsystem", "add", "reuse", "vol/twice").Ok();
+        _cluster.Cli("subsystem", "remove", "reuse", "1").Ok();
+        string before = DefaultNqn();
+        _cluster.Cli("image", "rename", "vol/twice", "once").Ok();
+        _cluster.Cli("image", "create", "vol/twice", "--size", "1M").Ok();
+        Assert.NotEqual(before, DefaultNqn());
+        _cluster.Cli("subsystem", "add", "reuse", "vol/twice", "--nsid", "1").Refused(5, "ask for no number");
+        string nqn = _cluster.Cli("subsystem", "rm", "reuse", "--json").Json().GetProperty("nqn").GetString()!;
+        _cluster.Cli("nvmf", "vol/twice", "--nqn", nqn, "--listen", "127.0.0.1:0").Refused(8, "another image");
+
+        string DefaultNqn()
         {
-            _cluster.Cli("image", "create", image, "--size", "1M").Ok();
-            CommandResult added = _cluster.Cli("subsystem", "add", "reuse", image, "--nsid", "1", "--json");
-            Assert.Equal(1, added.Json().GetProperty("nsid").GetInt32());
-            Assert.Equal(isReused, added.Error.Contains("detach", StringComparison.Ordinal));
-            _cluster.Cli("subsystem", "remove", "reuse", "1").Ok();
+            using NvmfProcess gateway = new(_cluster, "twice", "vol/twice");
+            Shell.Until("the line for hosts", () => gateway.Log.Contains("nvme connect", StringComparison.Ordinal));
+            return gateway.Log.Split(" -n ")[1].Split('\n')[0];
         }
-        _cluster.Cli("subsystem", "rm", "reuse").Ok();
     }
 
     /// <summary>True if a process of another group than root's is dumpable. Otherwise its files in /proc belong to

@@ -18,8 +18,6 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// <summary>Decides which volumes NVMe over Fabrics offers, and to which hosts. Gateways follow the records.</summary>
 internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
 {
-    private const int MaxPathChars = 1024;
-
     public SubsystemOwners Owners { get; } = new(facts);
 
     private ClusterMap Map => facts.Map;
@@ -131,25 +129,34 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Refuse(ControlStatus.StatusExists,
                 $"subsystem {NameOf(subsystem.Nqn)} has a volume {added.Nsid} already");
         }
-        uint nsid = added.Nsid > 0 ? added.Nsid : NextNsid(subsystem, added);
+        if (subsystem.Namespaces.Count >= ClusterLimits.MaxNamespaces)
+        {
+            return NumberUsed($"subsystem {NameOf(subsystem.Nqn)} has {ClusterLimits.MaxNamespaces} volumes, which is "
+                + "the limit: make another subsystem");
+        }
+        VolumeNumbers numbers = NumbersOf(subsystem);
+        if (added.Nsid > 0 && !numbers.MayHave(added))
+        {
+            return NumberUsed($"number {added.Nsid} of subsystem {NameOf(subsystem.Nqn)} has stood for another image "
+                + "or block size, which a host may still mean: ask for no number, or for an unused one");
+        }
+        uint nsid = added.Nsid > 0 ? added.Nsid : numbers.Choose(added);
         if (nsid == 0)
         {
-            return Refuse(ControlStatus.StatusFailed, $"subsystem {NameOf(subsystem.Nqn)} has "
-                + $"{ClusterLimits.MaxNamespaces} volumes, which is the limit: make another subsystem");
+            return NumberUsed($"subsystem {NameOf(subsystem.Nqn)} has used all its {ClusterLimits.MaxNamespaces} "
+                + "numbers, and none gets a second image: make a subsystem with another name");
         }
-        List<NamespaceInfo> volumes = [.. subsystem.Namespaces];
-        int at = volumes.FindIndex(volume => volume.Nsid > nsid);
-        bool isReused = HadOther(subsystem.Nqn, added with { Nsid = nsid });
-        volumes.Insert(at < 0 ? volumes.Count : at, added with { Nsid = nsid, IsReused = isReused });
-        bool isFormer = nsid < subsystem.LastNsid && WasLast(subsystem.Nqn, added with { Nsid = nsid });
-        MonVerdict verdict =
-            Put(subsystem with { Namespaces = volumes, LastNsid = isFormer ? subsystem.LastNsid : nsid }, nsid);
-        verdict.Reply.SubsystemResult?.Reused = isReused;
-        return verdict;
+        added = added with { Nsid = nsid };
+        bool isFormer = nsid < subsystem.LastNsid && numbers.HasHad(added);
+        return Put(subsystem with
+        {
+            Namespaces = [.. subsystem.Namespaces.Append(added).OrderBy(volume => volume.Nsid)],
+            LastNsid = isFormer ? subsystem.LastNsid : nsid,
+            UsedNsids = Map.Cluster!.HasOwnLevel ? numbers.UsedWith(nsid) : NsidSet.Empty,
+        }, nsid);
     }
 
-    /// <summary>Notes an image that a gateway serves without a record, and tells whether its number is reused. A
-    /// recorded volume with that NQN and number is marked, too: hosts may go from this image to that one.</summary>
+    /// <summary>Notes an image that a gateway is about to serve without a record, as number 1 of an NQN.</summary>
     public MonVerdict Offer(ImageOfferRequest request)
     {
         if (!Nqns.IsValid(request.Nqn)) { return Invalid($"that is no NQN: {Nqns.Rule}"); }
@@ -158,37 +165,17 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             return Refuse(ControlStatus.StatusNotFound, $"there is no image with id {request.Image} any more");
         }
         NamespaceInfo offered = new(1, image.Id, request.Snapshot, HasLargeBlocks: request.LargeBlocks);
-        bool isReused = HadOther(request.Nqn, offered);
-        MonChanges changes = new(facts.Store);
-        if (Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded)
-            && recorded.TryGetNamespace(1, out NamespaceInfo other) && !other.IsSameAs(offered))
+        VolumeNumbers numbers = NumbersOf(Fabrics.TryGetSubsystem(request.Nqn, out SubsystemInfo? recorded) ? recorded
+            : new SubsystemInfo { Nqn = request.Nqn });
+        if (!numbers.MayHave(offered))
         {
-            isReused = true;
-            List<NamespaceInfo> volumes = [.. recorded.Namespaces];
-            volumes[0] = other with { IsReused = true };
-            if (!other.IsReused) { changes.Put(recorded with { Namespaces = volumes }); }
+            // A gateway of 0.4.0 would start after any other status.
+            return Refuse(ControlStatus.StatusPermission, $"{request.Nqn} has stood for another image or block size, "
+                + "which a host may still mean: give an unused one with --nqn").With(ErrorCode.NumberUsed);
         }
-        Offers(request.Nqn).Note(changes, request.Nqn, offered with { IsReused = isReused });
-        ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1, Reused = isReused } };
-        return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
-    }
-
-    /// <summary>Tells whether a host has identified the image that has a reused number, or notes that it has.</summary>
-    /// <param name="keyName">Of the gateway. Its word counts only for gateways with the same key.</param>
-    public MonVerdict View(HostViewRequest request, string keyName)
-    {
-        if (!Nqns.IsValid(request.Nqn) || request.Path.Length > MaxPathChars || request.Image == 0)
-        {
-            return Invalid($"this needs an NQN, an image and a path of at most {MaxPathChars} characters");
-        }
-        string name = $"{request.Nqn}\n{keyName}\n{request.Path}";
-        NamespaceInfo volume =
-            new(request.Nsid, new ImageId(request.Image), request.Snapshot, HasLargeBlocks: request.LargeBlocks);
         MonChanges changes = new(facts.Store);
-        NsidHistory views = NsidHistory.Of(facts.Store, StoreKeys.NsidViews, Owners.HomeOf(request.Nqn));
-        if (request.Identified) { views.Set(changes, name, volume); }
-        bool isKnown = request.Identified || views.IsLast(name, volume);
-        ControlReply reply = new() { SubsystemResult = new() { Nsid = request.Nsid, Reused = !isKnown } };
+        numbers.Offer(changes, offered);
+        ControlReply reply = new() { SubsystemResult = new() { Nqn = request.Nqn, Nsid = 1 } };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
 
@@ -341,50 +328,16 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         SubsystemResult = new SubsystemResult { Nqn = subsystem.Nqn, Serial = subsystem.Serial, Nsid = nsid },
     };
 
-    /// <summary>Returns the volume's former number: while a dead path keeps its old disk, Linux refuses its UUID under
-    /// any other. Otherwise the next free number after the last one. Hosts that still know a removed volume would take
-    /// another one with its number for the same, so such a number is the last choice.</summary>
-    private uint NextNsid(SubsystemInfo subsystem, NamespaceInfo volume)
-    {
-        uint nsid = subsystem.LastNsid, former = 0, fresh = 0, reused = 0;
-        for (int i = 0; i < ClusterLimits.MaxNamespaces; i++)
-        {
-            nsid = nsid >= ClusterLimits.MaxNamespaces ? 1 : nsid + 1;
-            if (subsystem.TryGetNamespace(nsid, out _)) { continue; }
-            NamespaceInfo there = volume with { Nsid = nsid };
-            if (WasLast(subsystem.Nqn, there)) { former = nsid; }
-            if (fresh == 0 && !HadOther(subsystem.Nqn, there)) { fresh = nsid; }
-            if (reused == 0) { reused = nsid; }
-        }
-        return former != 0 ? former : fresh != 0 ? fresh : reused;
-    }
+    private VolumeNumbers NumbersOf(SubsystemInfo subsystem) =>
+        new(facts.Store, subsystem, Owners.PoolIn(NameOf(subsystem.Nqn)));
 
-    /// <summary>True if the image was the last one under this number.</summary>
-    private bool WasLast(string nqn, NamespaceInfo volume) =>
-        Retired(nqn).IsLast(Retired(nqn).HadOther(nqn, volume) ? LastOf(nqn) : nqn, volume)
-        && !Offers(nqn).HadOther(nqn, volume);
-
-    /// <summary>The entry of a reused number says only that it had several images. This name has the last one.
-    /// </summary>
-    private static string LastOf(string nqn) => nqn + "\nlast";
-
-    private bool HadOther(string nqn, NamespaceInfo volume) =>
-        Retired(nqn).HadOther(nqn, volume) || Offers(nqn).HadOther(nqn, volume);
-
-    // A key that only reads can add offers and views without end, so each kind has its own table. The name of a
-    // subsystem chooses a tenant's tables, since its owner may change.
-    private NsidHistory Retired(string nqn) =>
-        NsidHistory.Of(facts.Store, StoreKeys.NsidHistory, Owners.PoolIn(NameOf(nqn)));
-
-    private NsidHistory Offers(string nqn) =>
-        NsidHistory.Of(facts.Store, StoreKeys.NsidOffers, Owners.PoolIn(NameOf(nqn)));
+    private static MonVerdict NumberUsed(string text) => WrongState(text).With(ErrorCode.NumberUsed);
 
     /// <summary>Remembers the number of a volume that is removed. Its reservation ends with its last
     /// subsystem.</summary>
     private void Retire(MonChanges changes, SubsystemInfo subsystem, NamespaceInfo volume)
     {
-        Retired(subsystem.Nqn).Note(changes, subsystem.Nqn, volume);
-        if (volume.IsReused) { Retired(subsystem.Nqn).Set(changes, LastOf(subsystem.Nqn), volume); }
+        NumbersOf(subsystem).Retire(changes, volume);
         string reservation = MapKeys.Reservation(volume.Image);
         if (volume.Snapshot == 0 && facts.Store.TryGet(reservation, out _) && !Fabrics.Subsystems.Any(
             other => other.Nqn != subsystem.Nqn && other.Namespaces.Any(one => one.IsSameAs(volume))))

@@ -6,9 +6,8 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Store;
 
-/// <summary>Remembers which image a volume number has stood for, also after its subsystem is gone, and which one a host
-/// has identified last (docs/design/front-ends.md, "Reused namespace numbers"). A name is the NQN, or the NQN with a
-/// host.
+/// <summary>Remembers which image a volume number has stood for, also after its subsystem is gone
+/// (docs/design/front-ends.md, "Namespace numbers"). A name is an NQN.
 /// <para>A hash of name and number selects one of <see cref="Lists"/> keys. Its value has the newest entries first,
 /// each of 16 bytes: the hash and the image, little-endian. So the history is bounded without upkeep. With large
 /// blocks an image counts as another one: its id has bit 63 set. A snapshot has a hash of both ids.</para></summary>
@@ -24,7 +23,7 @@ internal sealed class NsidHistory(MonStore store, string table, int lists = Nsid
 
     private const int EntryBytes = 16;
 
-    /// <summary>Stands in the place of the image if there were several.</summary>
+    /// <summary>Stands in the place of the image if there were several, as versions up to 0.4.0 allowed.</summary>
     private const ulong Several = 0;
 
     /// <summary>The other table in which the pool may have entries, from before it became or ceased to be a
@@ -47,17 +46,16 @@ internal sealed class NsidHistory(MonStore store, string table, int lists = Nsid
     public bool HadOther(string name, NamespaceInfo volume) =>
         (ImageOf(name, volume.Nsid) is { } had && had != IdOf(volume)) || Earlier?.HadOther(name, volume) is true;
 
+    /// <summary>True if any image has had this number.</summary>
+    public bool HadAny(string name, uint nsid) => (ImageOf(name, nsid) ?? Earlier?.ImageOf(name, nsid)) is not null;
+
     /// <summary>True if the number stands for this image, and no other.</summary>
     public bool IsLast(string name, NamespaceInfo volume) =>
         (ImageOf(name, volume.Nsid) ?? Earlier?.ImageOf(name, volume.Nsid)) == IdOf(volume);
 
     /// <summary>Notes that hosts have seen a volume under its number, beside those before it.</summary>
-    public void Note(MonChanges changes, string name, NamespaceInfo volume) => Set(changes, name,
-        volume.IsReused || HadOther(name, volume) ? new NamespaceInfo(volume.Nsid, new ImageId(Several)) : volume);
-
-    /// <summary>Notes a volume in the place of those before it.</summary>
-    public void Set(MonChanges changes, string name, NamespaceInfo volume) =>
-        Set(changes, HashOf(name, volume.Nsid), IdOf(volume));
+    public void Note(MonChanges changes, string name, NamespaceInfo volume) =>
+        Set(changes, HashOf(name, volume.Nsid), volume.IsReused || HadOther(name, volume) ? Several : IdOf(volume));
 
     /// <summary>Takes over the entries of a pool that is being removed. Its names may be used again.</summary>
     public void Inherit(MonChanges changes, PoolId pool)

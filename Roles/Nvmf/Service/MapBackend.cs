@@ -48,25 +48,6 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
 
     public TenantPart? PartOf(PoolId pool) => FollowsRecords ? TenantPart.OfPool(mon.Map, pool) : null;
 
-    public async ReactorTask<bool?> HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path, bool isIdentified)
-    {
-        ControlReply reply = await mon.RequestAsync(new ControlRequest
-        {
-            HostView = new HostViewRequest
-            {
-                Nqn = nqn,
-                Nsid = volume.Nsid,
-                Image = volume.Image.Value,
-                Snapshot = volume.Snapshot,
-                LargeBlocks = volume.HasLargeBlocks,
-                Path = path,
-                Identified = isIdentified,
-            },
-        }, OpenNanos);
-        return reply.Status is ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection ? null
-            : reply.SubsystemResult is { Reused: false };
-    }
-
     public async ReactorTask<(ushort Status, ReservationInfo? Now)> ReserveAsync(ImageId image, Guid host,
         ReservationChange change)
     {

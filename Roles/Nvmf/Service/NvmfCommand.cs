@@ -38,7 +38,8 @@ internal static class NvmfCommand
         };
         Option<string?> nqn = new("--nqn")
         {
-            Description = "Name of the image's subsystem, as hosts give it. Default: made from POOL/IMAGE.",
+            Description = "Name of the image's subsystem, as hosts give it. No other image may have had it. Default: "
+                + "made from the image's name and id.",
             HelpName = "NQN",
         };
         Option<string?> secret = new("--secret-file")

@@ -4,7 +4,6 @@ using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.Encryption;
@@ -61,7 +60,10 @@ internal sealed class NvmfService
         await UnlessEndingAsync(async () =>
         {
             ClusterMap first = await _session.MapAsync();
-            if (_options.Image is { } spec) { only = await OfferAsync(await SubsystemForAsync(first, spec)); }
+            if (_options.Image is not { } spec) { return; }
+            only = await SubsystemForAsync(first, spec);
+            // The default NQN has the image's id, so it cannot have stood for another one.
+            if (_options.Nqn.Length > 0) { await OfferAsync(only); }
         });
         if (_process.IsEnding) { return ExitCode.Ok; }
         ClusterMap map = _session.Mon.Map;
@@ -137,10 +139,6 @@ internal sealed class NvmfService
         {
             log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
             WarnIfInUse(map, only, log);
-            if (only.Namespaces[0].IsReused)
-            {
-                log.Warn($"this NQN has stood for another image: {NamespaceInfo.ReuseDanger}");
-            }
         }
         if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
         await _process.ServeAsync(clients);
@@ -179,9 +177,8 @@ internal sealed class NvmfService
         }
     }
 
-    /// <summary>Asks the monitors whether hosts may know another image under this NQN. Without an answer they
-    /// may. Monitors of older versions keep no history.</summary>
-    private async ReactorTask<SubsystemInfo> OfferAsync(SubsystemInfo only)
+    /// <summary>Tells the monitors of the image under its NQN. Throws if hosts may know another one there.</summary>
+    private async ReactorTask OfferAsync(SubsystemInfo only)
     {
         NamespaceInfo volume = only.Namespaces[0];
         ControlReply reply = await _session.Mon.RequestAsync(new ControlRequest
@@ -194,12 +191,14 @@ internal sealed class NvmfService
                 LargeBlocks = volume.HasLargeBlocks,
             },
         }, _session.LeftNanos);
-        if (reply.Status is ControlStatus.StatusPermission)
+        string doing = $"image '{_options.Image}' is not served";
+        ClusterSession.Require(reply, doing);
+        if (reply.SubsystemResult.Reused)
         {
-            ClusterSession.Require(reply, $"image '{_options.Image}' is not served");
+            throw new OperatorException(ExitCode.Permission,
+                $"{doing}: {only.Nqn} has stood for another image: give an unused one with --nqn")
+            { Reason = ErrorCode.NumberUsed };
         }
-        bool isReused = reply.SubsystemResult?.Reused ?? !UnknownRequest.Is(reply);
-        return only with { Namespaces = [volume with { IsReused = isReused }] };
     }
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
@@ -248,14 +247,13 @@ internal sealed class NvmfService
             throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }
         string serial = snapshot == 0 ? $"image-{image.Id.Value}" : VolumeIds.SerialOf("s", image.Id, snapshot);
-        string name = $"{spec.Pool}.{spec.NameInPool.Replace('@', '.')}";
+        NamespaceInfo volume = new(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks);
         return new SubsystemInfo
         {
-            Nqn = _options.Nqn.Length > 0 ? _options.Nqn
-                : Nqns.Resolve(map.Cluster!.Uuid, Names.IsValid(name) ? name : snapshot == 0 ? spec.Image : serial)!,
+            Nqn = _options.Nqn.Length > 0 ? _options.Nqn : Nqns.OfImage(map.Cluster!.Uuid, $"{spec}", volume),
             Serial = serial,
             AnyHost = true,
-            Namespaces = [new NamespaceInfo(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks)],
+            Namespaces = [volume],
         };
     }
 

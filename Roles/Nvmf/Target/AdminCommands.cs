@@ -133,19 +133,15 @@ internal sealed partial class AdminCommands(NvmeQueue queue, Gateway gateway) : 
                 break;
             case One when !Controller.IsDiscovery && view is not null:
                 IdentifyPages.WriteNamespace(bytes, view.Facts, gateway.Offers);
-                Controller.OnIdentified(view, isIds: false);
                 break;
             case One when !Controller.IsDiscovery && !isUnknown:
                 bytes.Clear(); // a number without a volume
-                Controller.OnSeenVacant(nsid);
                 break;
             case List when !Controller.IsDiscovery && nsid < uint.MaxValue - 1:
                 IdentifyPages.WriteList(bytes, NumbersAbove(nsid));
-                Controller.OnListed(nsid);
                 break;
             case Descriptors when !Controller.IsDiscovery && view is not null:
                 IdentifyPages.WriteDescriptors(bytes, view.Volume.Uuid);
-                Controller.OnIdentified(view, isIds: true);
                 break;
             case Limits when !Controller.IsDiscovery && request.Command.Cdw11 >> 24 == 0:
                 IdentifyPages.WriteLimits(bytes);

@@ -9,6 +9,7 @@ using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Nvmf.Pages;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Metrics;
 
 namespace Fastblock.Roles.Nvmf.Target;
 
@@ -28,6 +29,7 @@ internal sealed partial class Gateway
 
     private readonly Dictionary<(ImageId Image, ulong Variant), GatewayVolume> _volumes = [];
     private readonly SortedDictionary<string, SubsystemInfo> _subsystems = new(StringComparer.Ordinal);
+    private readonly LogLineLimit _hiddenLines = new();
     private IReadOnlyList<PortRecord> _ports = [];
     private string _discovery = ""; // all that the log depends on
     private ulong _discoveryChanges;
@@ -91,43 +93,10 @@ internal sealed partial class Gateway
         FollowFailures();
     }
 
-    /// <summary>Shows the next volume of a number, after the host has had time to drop its disk.</summary>
-    public async ReactorTask VacateAsync(NvmfController controller, uint nsid)
-    {
-        if (!controller.Vacating.Add(nsid)) { return; }
-        await First.Reactor.Delay(NamespaceGate.VacantNanos);
-        _ = controller.Vacating.Remove(nsid);
-        if (controller.IsDead || controller.ViewOf(nsid) is not null) { return; }
-        _ = controller.Vacated.Add(nsid);
-        Follow(controller, []);
-    }
-
     /// <summary>Judges the held I/O of a volume again, on all cores.</summary>
     public void Resume(GatewayVolume volume)
     {
         foreach (TargetCore core in _cores) { core.Reactor.Post(new Posted(volume.On(core).Resume)); }
-    }
-
-    /// <summary>Notes that a host has identified a volume, or opens its gate if it has done so earlier.</summary>
-    public async ReactorTask RememberAsync(NamespaceView view, bool isIdentified)
-    {
-        (NvmfController controller, GatewayVolume volume) = (view.Controller, view.Volume);
-        if (isIdentified && volume.KnownTo.Count < NvmfLimits.Controllers)
-        {
-            _ = volume.KnownTo.Add((controller.Host.Subsystem, view.Nsid, controller.PathName));
-        }
-        NamespaceInfo info = new(view.Nsid, volume.Image, volume.Snapshot,
-            HasLargeBlocks: volume.BlockBytes == Units.BlockBytes);
-        bool? isKnown = null;
-        while (isKnown is null && !controller.IsDead && controller.ViewOf(view.Nsid) == view)
-        {
-            isKnown = await _backend.HasIdentifiedAsync(controller.Host.Subsystem, info, controller.PathName,
-                isIdentified);
-            if (isKnown is null) { await First.Reactor.Delay(ReopenNanos); }
-        }
-        if (isKnown != true) { return; }
-        view.Gate?.OnRemembered();
-        view.FollowGate();
     }
 
     /// <summary>Returns the discovery log for a host: what it may connect to.</summary>
@@ -232,12 +201,7 @@ internal sealed partial class Gateway
         {
             NamespaceView? before = nsid < old.Length ? old[nsid] : null;
             NamespaceView? now = nsid < views.Length ? views[nsid] : null;
-            if (before is not null && before != now)
-            {
-                _ = controller.Withdrawn.TryAdd(nsid, before.Volume.Uuid);
-                before.IsOpen = false;
-            }
-            if (now is not null) { _ = controller.Vacated.Remove(nsid); }
+            if (before is not null && before != now) { before.IsOpen = false; }
             if (before != now || (now is not null && resized.Contains(now.Volume)))
             {
                 _ = controller.ChangedNamespaces.Add(nsid);
@@ -263,8 +227,7 @@ internal sealed partial class Gateway
         }
     }
 
-    /// <summary>Returns the volumes of a controller by their numbers. Views that it has already are kept. A number
-    /// gets another volume only after the host has seen it vacant: some hosts compare no identifiers.</summary>
+    /// <summary>Returns the volumes of a controller by their numbers. Views that it has already are kept.</summary>
     private NamespaceView?[] ViewsOf(NvmfController controller)
     {
         IReadOnlyList<NamespaceInfo> infos = controller.Subsystem.Namespaces;
@@ -273,25 +236,28 @@ internal sealed partial class Gateway
         foreach (NamespaceInfo info in infos)
         {
             if (!_volumes.TryGetValue((info.Image, info.Variant), out GatewayVolume? volume)) { continue; }
+            if (!MayShow(controller, in info, volume)) { continue; }
+            controller.Shown[info.Nsid] = volume.Uuid;
             NamespaceView? known = controller.ViewOf(info.Nsid);
             bool isReadOnly = volume.IsReadOnly || info.IsReadOnly;
-            if (known?.Volume == volume && known.IsReadOnly == isReadOnly) { views[info.Nsid] = known; }
-            else if (!controller.HasShownOther(info.Nsid, volume.Uuid) || controller.Vacated.Contains(info.Nsid))
-            {
-                NamespaceGate? gate = GateFor(controller, in info, volume);
-                views[info.Nsid] = new NamespaceView(controller, info.Nsid, volume, gate) { IsReadOnly = isReadOnly };
-            }
+            views[info.Nsid] = known?.Volume == volume && known.IsReadOnly == isReadOnly ? known
+                : new NamespaceView(controller, info.Nsid, volume) { IsReadOnly = isReadOnly };
         }
         return views;
     }
 
-    /// <summary>Returns a gate if the controller's host may mean another volume by this number.</summary>
-    private static NamespaceGate? GateFor(NvmfController controller, in NamespaceInfo info, GatewayVolume volume)
+    /// <summary>False if the host may mean another volume by this number. The monitors refuse a second one, but those
+    /// of 0.4.0 did not, and recovered ones may have forgotten the first.</summary>
+    private bool MayShow(NvmfController controller, in NamespaceInfo info, GatewayVolume volume)
     {
-        bool isReplaced = controller.HasShownOther(info.Nsid, volume.Uuid);
-        bool isDoubtful = isReplaced
-            || (info.IsReused && !volume.KnownTo.Contains((controller.Host.Subsystem, info.Nsid, controller.PathName)));
-        return isDoubtful && !Sabotage.Is(SabotageKind.NamespaceUnidentified) ? new NamespaceGate(isReplaced) : null;
+        bool hasShownOther = controller.Shown.TryGetValue(info.Nsid, out Guid shown) && shown != volume.Uuid;
+        if ((!info.IsReused && !hasShownOther) || Sabotage.Is(SabotageKind.NamespaceUnidentified)) { return true; }
+        if (_hiddenLines.ShouldSay(First.Reactor.NowNanos, out _))
+        {
+            _log.Warn($"volume {volume.Name} is not served in {controller.Host.Subsystem}, because another image has "
+                + $"had number {info.Nsid}: take it out, and add it with an unused number");
+        }
+        return false;
     }
 
     /// <summary>Answers the I/O of volumes that will not open by waiting, such as those without a key. A host whose

@@ -74,9 +74,6 @@ internal sealed class GatewayVolume
     /// <summary>True while I/O fails instead of waiting for the image to open.</summary>
     public bool IsRefused { get; set; }
 
-    /// <summary>First core: hosts that have identified the volume under a reused number, by their paths.</summary>
-    public HashSet<(string Subsystem, uint Nsid, string Path)> KnownTo { get; } = [];
-
     /// <summary>The image's last withdrawal in the first core's map; null = withdrawals do not apply.</summary>
     public ulong? WithdrawnAt { get; set; }
 

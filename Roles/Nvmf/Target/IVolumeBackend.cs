@@ -26,16 +26,6 @@ internal interface IVolumeBackend
     /// one image or one host.</summary>
     TenantPart? PartOf(PoolId pool) => null;
 
-    /// <summary>Asks whether a host has identified the volume that has a reused number now.</summary>
-    /// <param name="path">Names the host and its way to this gateway.</param>
-    /// <param name="isIdentified">True to tell that it just has.</param>
-    /// <returns>Null if the cluster has not answered.</returns>
-    async ReactorTask<bool?> HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path, bool isIdentified)
-    {
-        await ReactorTask.Completed;
-        return false;
-    }
-
     /// <summary>Asks for a change of a reservation. A backend may have none.</summary>
     /// <returns>The status for the host, and the reservation as it is now; null = unchanged.</returns>
     async ReactorTask<(ushort Status, ReservationInfo? Now)> ReserveAsync(ImageId image, Guid host,

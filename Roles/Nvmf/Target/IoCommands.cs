@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
-using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
 
 namespace Fastblock.Roles.Nvmf.Target;
@@ -40,7 +39,7 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
 
     private void Execute(NvmeRequest request)
     {
-        // The volume may have gone, or its number to another one, while the data was on its way.
+        // The volume may have gone while the data was on its way.
         if (request.View is null || request.View != queue.Seat.Controller.ViewOf(request.Command.Nsid))
         {
             bool isFlushOfAll = request.Command is { Opcode: NvmeOpcode.Flush, Nsid: uint.MaxValue };
@@ -140,10 +139,6 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         CoreVolume volume = request.View!.Volume.On(Core);
         if (queue.IsGone) { End(io, NvmeStatus.AccessTransition); }
         else if (volume.IsGone) { End(io, NvmeStatus.InvalidNamespace); }
-        else if (request.Gate?.Judge(io.Op == ImageOp.Read) is { } verdict and not GateVerdict.Pass)
-        {
-            Stop(io, request.View, verdict);
-        }
         else if (volume.IsInaccessible && request.View.Controller.Path is { KnowsPaths: true })
         {
             End(io, NvmeStatus.Inaccessible);
@@ -247,22 +242,6 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
         Errno.NotSupported => NvmeStatus.InvalidOpcode,
         _ => NvmeStatus.InternalError,
     };
-
-    /// <summary>Keeps an I/O from a volume that its host may not mean.</summary>
-    private void Stop(ImageIo io, NamespaceView view, GateVerdict verdict)
-    {
-        if (verdict == GateVerdict.Hold)
-        {
-            view.Volume.On(Core).Hold(io);
-            view.Controller.NoteHeld(view);
-            return;
-        }
-        view.Controller.NoteRefusal("I/O on a reused volume number", StatusOf(verdict));
-        End(io, StatusOf(verdict));
-    }
-
-    private static ushort StatusOf(GateVerdict verdict) =>
-        verdict == GateVerdict.Refuse ? NvmeStatus.InvalidNamespace : NvmeStatus.AccessTransition;
 
     /// <summary>Keeps a write until the gateway has decided about its path.</summary>
     private void HoldWrite(ImageIo io, NamespaceView view)

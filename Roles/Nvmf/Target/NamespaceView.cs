@@ -1,17 +1,12 @@
 using System.Threading;
-using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Nvmf.Pages;
-using Fastblock.Roles.Nvmf.Paths;
 
 namespace Fastblock.Roles.Nvmf.Target;
 
 /// <summary>One volume as one controller shows it. The first core changes it, all cores read it.</summary>
-internal sealed class NamespaceView(NvmfController controller, uint nsid, GatewayVolume volume, NamespaceGate? gate)
-    : TimerEntry
+internal sealed class NamespaceView(NvmfController controller, uint nsid, GatewayVolume volume)
 {
-    private readonly NamespaceGate? _keptGate = gate; // also once it is open
-    private NamespaceGate? _gate = gate;
     private bool _isOpen;
     private bool _mayRead = volume.Reservation.MayRead(controller.Host.HostId);
     private bool _mayWrite = volume.Reservation.MayWrite(controller.Host.HostId);
@@ -23,10 +18,6 @@ internal sealed class NamespaceView(NvmfController controller, uint nsid, Gatewa
 
     /// <summary>True if the volume, or its place in this subsystem, is write-protected.</summary>
     public required bool IsReadOnly { get; init; }
-
-    /// <summary>Judges new commands while the host may mean another volume by this number; null = it does
-    /// not.</summary>
-    public NamespaceGate? Gate => Volatile.Read(ref _gate);
 
     /// <summary>True if writes pass. Otherwise they wait: the host may have lost its other path, or not know yet that
     /// it has a better one.</summary>
@@ -62,43 +53,4 @@ internal sealed class NamespaceView(NvmfController controller, uint nsid, Gatewa
 
     /// <summary>First core: called before waiting writes are answered or resumed. Later ones ask again.</summary>
     public void TakeAsked() => Volatile.Write(ref _isAsked, 0);
-
-    /// <summary>First core: called when the gate has held an I/O.</summary>
-    public void OnHeld(long nowNanos)
-    {
-        if (Gate is not { } shut || !shut.OnHeld(nowNanos)) { return; }
-        FollowGate(asksForScan: true);
-        controller.AskMemory(this, isIdentified: false);
-    }
-
-    /// <summary>First core: called when the host has been told which volume this is.</summary>
-    public void OnIdentified(bool isIds, bool scansAlongside, long now) =>
-        FollowGate(_keptGate?.OnIdentified(isIds, scansAlongside, now) ?? false);
-
-    /// <summary>First core: does what follows from a change of the gate.</summary>
-    public void FollowGate(bool asksForScan = false)
-    {
-        if (Gate is not { } shut) { return; }
-        if (shut.IsOpen)
-        {
-            Volatile.Write(ref _gate, null);
-            controller.AskMemory(this, isIdentified: true);
-        }
-        if (asksForScan) { controller.AskForScan(nsid); }
-        controller.Resume(this, shut.IsOpen ? shut.NextReminder(controller.NowNanos) : shut.DueNanos);
-    }
-
-    public override void OnTimer(long nowNanos)
-    {
-        if (Gate is { } shut)
-        {
-            shut.Tick(nowNanos);
-            FollowGate();
-        }
-        else if (_keptGate is { IsTaken: false } open && !controller.IsDead && controller.ViewOf(nsid) == this)
-        {
-            controller.AskForScan(nsid);
-            controller.Resume(this, open.NextReminder(nowNanos));
-        }
-    }
 }

@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.FrontEnd;
-using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Wire;
 
 namespace Fastblock.Roles.Nvmf.Target;
@@ -35,9 +34,6 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
 
     /// <summary>Length of the command's blocks.</summary>
     public long LengthBytes => Command.Blocks * BlockBytes;
-
-    /// <summary>The gate that was shut when the command came; null = there was none.</summary>
-    public NamespaceGate? Gate { get; private set; }
 
     /// <summary>Data from the host that no I/O has taken over yet.</summary>
     public PooledBuffer? Buffer { get; set; }
@@ -92,13 +88,8 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
     /// known.</summary>
     public ReadOnlySpan<uint> BlockCrcs => _crcs.AsSpan(0, _crcCount);
 
-    /// <summary>Finds the volume when the command arrives. Its number may stand for another one when the data
-    /// has.</summary>
-    public void FindView()
-    {
-        View = queue.Seat.Controller.ViewOf(Command.Nsid);
-        Gate = View?.Gate;
-    }
+    /// <summary>Finds the volume when the command arrives. It may be gone when the data has.</summary>
+    public void FindView() => View = queue.Seat.Controller.ViewOf(Command.Nsid);
 
     /// <summary>Returns room for the sums.</summary>
     public Span<uint> MakeBlockCrcs(int blocks)
@@ -129,7 +120,7 @@ internal sealed class NvmeRequest(NvmeQueue queue, ushort tag) : IBudgetWaiter
         Buffer?.Release();
         Buffer = null;
         _crcCount = 0;
-        (Status, View, Gate, Partner) = (NvmeStatus.Success, null, null, null);
+        (Status, View, Partner) = (NvmeStatus.Success, null, null);
         (DataAt, DataBytes, CapsuleBytes, AwaitedBytes, AwaitedAt) = (0, 0, 0, 0, 0);
         (IosInFlight, Started, IsStarted, IsInUse, BudgetBytes, ReadBytes) = (0, 0, false, false, 0, 0);
         IsSlow = false;

@@ -31,9 +31,6 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
 
     public bool IsDiscovery => isDiscovery;
 
-    /// <summary>Time of the first core.</summary>
-    public long NowNanos => gateway.First.Reactor.NowNanos;
-
     /// <summary>The subsystem as the records have it now.</summary>
     public required SubsystemInfo Subsystem { get; set; }
 
@@ -63,17 +60,8 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
     /// <summary>Volumes that have changed since the host last read their list.</summary>
     public SortedSet<uint> ChangedNamespaces { get; } = [];
 
-    /// <summary>Volumes that have lost their numbers, until the host reads a list without them.</summary>
-    public Dictionary<uint, Guid> Withdrawn { get; } = [];
-
-    /// <summary>Numbers whose next volume is hidden, and that the host has just seen vacant.</summary>
-    public HashSet<uint> Vacating { get; } = [];
-
-    /// <summary>Numbers whose next volume may be shown.</summary>
-    public HashSet<uint> Vacated { get; } = [];
-
-    /// <summary>True once the host has read the list of volumes.</summary>
-    private bool HasListed { get; set; }
+    /// <summary>The volume that each number has shown. The controller never shows another one there.</summary>
+    public Dictionary<uint, Guid> Shown { get; } = [];
 
     /// <summary>News about reservations that the host has not read yet, the oldest first.</summary>
     public Queue<(ReservationNotice Notice, uint Nsid)> Notices { get; } = new();
@@ -118,80 +106,12 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
         return nsid < (uint)views.Length ? views[nsid] : null;
     }
 
-    /// <summary>Called when the host reads the numbers of the volumes above <paramref name="after"/>.</summary>
-    public void OnListed(uint after)
-    {
-        HasListed = true;
-        foreach (uint nsid in Withdrawn.Keys)
-        {
-            if (nsid > after && ViewOf(nsid) is null) { OnSeenVacant(nsid); }
-        }
-    }
-
-    /// <summary>Called when the host is told that a number has no volume.</summary>
-    public void OnSeenVacant(uint nsid)
-    {
-        if (!Subsystem.TryGetNamespace(nsid, out _)) { _ = Withdrawn.Remove(nsid); }
-        else if (Withdrawn.ContainsKey(nsid)) { gateway.VacateAsync(this, nsid).Start(); }
-    }
-
-    /// <summary>True if the host may still have the disk of another volume under a number.</summary>
-    public bool HasShownOther(uint nsid, Guid uuid) => (ViewOf(nsid) is { } view && view.Volume.Uuid != uuid)
-        || (Withdrawn.TryGetValue(nsid, out Guid shown) && shown != uuid);
-
-    /// <summary>Called when the host reads the page of a volume, or its identifiers.</summary>
-    public void OnIdentified(NamespaceView view, bool isIds)
-    {
-        long now = NowNanos;
-        _ = Withdrawn.Remove(view.Nsid);
-        foreach (NamespaceView? other in Views) { other?.Gate?.OnScanGoesOn(now); }
-        bool scansAlongside = HasListed && QueuesInUse != 0 && (Events.Wanted & IdentifyPages.NamespaceEvents) != 0;
-        view.OnIdentified(isIds, scansAlongside, now);
-    }
-
     /// <summary>Called when the host has read the list of changed volumes.</summary>
     public void OnChangesRead()
     {
         ChangedNamespaces.Clear();
         Events.OnRead(IdentifyPages.NamespaceEvents);
-        foreach (NamespaceView? view in Views)
-        {
-            view?.Gate?.OnChangesRead();
-            view?.FollowGate();
-        }
     }
-
-    /// <summary>Tells the host that a volume has changed.</summary>
-    public void AskForScan(uint nsid)
-    {
-        _ = ChangedNamespaces.Add(nsid);
-        Events.Raise(IdentifyPages.NamespaceEvents);
-    }
-
-    /// <summary>Judges the held I/O of a volume again, now and at <paramref name="dueNanos"/>.</summary>
-    public void Resume(NamespaceView view, long dueNanos)
-    {
-        gateway.First.Reactor.Disarm(view);
-        if (dueNanos != long.MaxValue) { gateway.First.Reactor.Arm(view, dueNanos); }
-        gateway.Resume(view.Volume);
-    }
-
-    /// <summary>Names the host and its way to the gateway: the same after a reconnect.</summary>
-    public string PathName => $"{host.Host} {host.HostId} {address} {Port?.Text}";
-
-    /// <summary>Asks the cluster whether the host has identified a volume before, or tells it so. A Linux without
-    /// multipath ends its queued I/O before it scans, so only this memory can let that I/O pass.</summary>
-    public void AskMemory(NamespaceView view, bool isIdentified)
-    {
-        if (Path is { KnowsPaths: false } && !IsDead && ViewOf(view.Nsid) == view)
-        {
-            gateway.RememberAsync(view, isIdentified).Start();
-        }
-    }
-
-    /// <summary>Any core: notes that the gate of a volume has held an I/O.</summary>
-    public void NoteHeld(NamespaceView view) =>
-        gateway.First.Reactor.Post(new Posted(() => view.OnHeld(NowNanos)));
 
     /// <summary>Any core: asks the gateway to decide about writes that wait.</summary>
     public void AskToWrite(NamespaceView view) =>

@@ -58,7 +58,19 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
             lines.Add("or keep them all connected, as Cinder needs: name their network under [nvmf] in "
                 + $"{config}, as in trust_network = [\"192.0.2.0/24\"]");
         }
+        foreach (SubsystemInfo subsystem in map.Fabrics.Subsystems) { AddVolumes(lines, subsystem); }
         return lines;
+    }
+
+    private void AddVolumes(List<string> lines, SubsystemInfo subsystem)
+    {
+        string name = NameOf(subsystem);
+        foreach (NamespaceInfo volume in subsystem.Namespaces.Where(one => one.IsReused))
+        {
+            lines.Add($"{map.FullName(volume.Image)} has the number of another image in subsystem {name}: unmount it, "
+                + $"run 'fastblock subsystem remove {name} {volume.Nsid}', and add it with an unused --nsid or to a "
+                + "new subsystem");
+        }
     }
 
     private void AddHosts(List<string> lines, SubsystemInfo subsystem, GatewayInfo gateway)

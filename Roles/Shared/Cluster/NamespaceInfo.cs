@@ -5,7 +5,8 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>A volume of a subsystem.</summary>
 /// <param name="Nsid">Number of the volume in its subsystem, from 1.</param>
 /// <param name="Snapshot">0 = the image itself.</param>
-/// <param name="IsReused">True if another image has had the number: hosts may still mean that one.</param>
+/// <param name="IsReused">True if a version up to 0.4.0 has given it the number of another image. Hosts may still mean
+/// that one, so gateways do not serve it.</param>
 /// <param name="HasLargeBlocks">True if blocks have 4,096 bytes, not 512. For hosts that is another volume, with
 /// another UUID: docs/design/front-ends.md, "Block sizes".</param>
 /// <param name="IsReadOnly">True if the hosts of this subsystem may not write.</param>
@@ -23,10 +24,6 @@ internal readonly record struct NamespaceInfo(uint Nsid, ImageId Image, ulong Sn
 
     /// <inheritdoc cref="LargeBlocksAsked"/>
     public const uint ReadOnlyAsked = 1u << 30;
-
-    /// <summary>Ends the warning for an operator who gives a number to another image.</summary>
-    public const string ReuseDanger = "a host that does not compare identifiers, such as SPDK, writes that image's "
-        + "data into this one; detach such hosts first, and attach them again";
 
     public int BlockBytes => HasLargeBlocks ? Units.BlockBytes : Units.SectorBytes;
 

@@ -50,6 +50,17 @@ internal static class Nqns
         name.StartsWith("nqn.", StringComparison.OrdinalIgnoreCase) ? (IsValid(name) ? name : null)
         : Names.IsValid(name) ? $"{PrefixOf(cluster)}{name}" : null;
 
+    /// <summary>Returns the NQN under which a gateway serves a single image by default. It differs for another image of
+    /// the same name and for another block size, and no short name stands for it.</summary>
+    /// <param name="name">POOL/IMAGE or POOL/IMAGE@SNAP, for humans.</param>
+    public static string OfImage(Guid cluster, string name, NamespaceInfo volume)
+    {
+        string words = name.Replace('/', '.').Replace('@', '.');
+        string snapshot = volume.Snapshot == 0 ? "" : $"-{volume.Snapshot}";
+        string blocks = volume.HasLargeBlocks ? "-4k" : "";
+        return $"{PrefixOf(cluster)}{(Names.IsValid(words) ? words : "image")}:{volume.Image.Value}{snapshot}{blocks}";
+    }
+
     /// <summary>Returns the short name of a subsystem, or the whole NQN if it has none.</summary>
     public static string Shorten(Guid cluster, string nqn)
     {

@@ -50,6 +50,9 @@ internal sealed record SubsystemInfo
     /// <summary>Number of the volume that was added last.</summary>
     public uint LastNsid { get; init; }
 
+    /// <summary>Numbers that have had a volume; empty until one is added at this version's level.</summary>
+    public NsidSet UsedNsids { get; init; } = NsidSet.Empty;
+
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
@@ -137,6 +140,7 @@ internal sealed record SubsystemInfo
             AnyHost = record.AnyHost,
             CreatedMillis = record.CreatedMs,
             LastNsid = record.LastNsid,
+            UsedNsids = new NsidSet(record.UsedNsids),
             Pool = new PoolId(record.Pool),
             AllowedBy = record.AllowedBy,
             IsNarrow = record.Narrow,
@@ -154,6 +158,7 @@ internal sealed record SubsystemInfo
             AnyHost = AnyHost,
             CreatedMs = CreatedMillis,
             LastNsid = LastNsid,
+            UsedNsids = UsedNsids.Bits,
             Pool = Pool.Value,
             AllowedBy = AllowedBy,
             Narrow = IsNarrow,

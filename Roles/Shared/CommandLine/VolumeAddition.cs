@@ -40,7 +40,7 @@ internal static class VolumeAddition
     };
 
     /// <summary>Words the refusals of older monitors. They take the bits of a request for a wrong number, and
-    /// overlook the wish to share.</summary>
+    /// overlook the wish to share. They also reuse numbers, which gateways do not serve.</summary>
     public static ControlReply Explain(ControlRequest request, ControlReply reply) => request.NamespaceAdd switch
     {
         { Nsid: >= NamespaceInfo.ReadOnlyAsked and uint asked }
@@ -48,6 +48,13 @@ internal static class VolumeAddition
             Unknown((asked & NamespaceInfo.ReadOnlyAsked) != 0 ? "read-only volumes" : "blocks of 4096 bytes"),
         { Shared: true } add when reply.Text.StartsWith($"{add.Pool}/{add.Image} is volume ", StringComparison.Ordinal)
             => Unknown("images in several subsystems"),
+        not null when reply.SubsystemResult is { Reused: true } added => new ControlReply
+        {
+            Status = ControlStatus.StatusWrongState,
+            Code = ErrorCode.NumberUsed,
+            Text = $"older monitors have listed it under number {added.Nsid}, which has stood for another image: take "
+                + "it out, and add it with an unused number or to another subsystem",
+        },
         _ => reply,
     };
 

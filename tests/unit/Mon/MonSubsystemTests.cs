@@ -39,6 +39,24 @@ public sealed class MonSubsystemTests
         SubsystemHost = new SubsystemHostRequest { Subsystem = "db", Host = host, AnyHost = any, Deny = deny },
     });
 
+    private ControlReply Offer(string nqn, ulong image, bool hasLargeBlocks = false) =>
+        _mon.Do(new ControlRequest { ImageOffer = new() { Nqn = nqn, Image = image, LargeBlocks = hasLargeBlocks } });
+
+    private void Change(Action<MonChanges> change)
+    {
+        MonChanges changes = new(_mon.Store);
+        change(changes);
+        _mon.Apply(changes);
+    }
+
+    private void ForgetHistory() => Change(changes =>
+    {
+        foreach ((string key, _) in _mon.Store.Values)
+        {
+            if (key.StartsWith(StoreKeys.NsidHistory, StringComparison.Ordinal)) { changes.Delete(key); }
+        }
+    });
+
     private static void Refused(ControlReply reply, ControlStatus status, string text)
     {
         Assert.Equal(status, reply.Status);
@@ -54,7 +72,6 @@ public sealed class MonSubsystemTests
         Assert.Equal(2u, Add("y").SubsystemResult.Nsid);
         MakeAgain();
         Assert.Equal((1u, 2u), (Add("x").SubsystemResult.Nsid, Add("y").SubsystemResult.Nsid));
-        Assert.DoesNotContain(Db.Namespaces, volume => volume.IsReused);
 
         void MakeAgain()
         {
@@ -69,23 +86,57 @@ public sealed class MonSubsystemTests
         (_, _, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), _mon.CreateImage("z"), Create());
         (_, _, _, _) = (Add("x"), Add("y"), Take("x"), Take("y"));
         Assert.Equal([1u, 3u, 2u], Array.ConvertAll(["x", "z", "y"], image => Add(image).SubsystemResult.Nsid));
-        Assert.DoesNotContain(Db.Namespaces, volume => volume.IsReused);
     }
 
     [Fact]
-    public void A_number_that_is_asked_for_again_is_given_and_marked()
+    public void A_number_that_is_asked_for_gets_no_second_image()
     {
         (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());
-        Assert.Equal([false, false, true, true, true], ((string[])["x", "x", "y", "y", "x"]).Select(image =>
-        {
-            SubsystemResult added = Add(image, nsid: 7).SubsystemResult;
-            bool isReused = Db.Namespaces.Single().IsReused;
-            Assert.Equal((7u, isReused), (added.Nsid, added.Reused));
-            _ = Take(image);
-            return isReused;
-        }).ToArray());
-        Assert.Equal([8u, 7u], Array.ConvertAll(["y", "x"], image => Add(image).SubsystemResult.Nsid));
-        Assert.True(Db.Namespaces[0].IsReused, "its last image returns, but hosts may know the other");
+        (_, _) = (Add("x", nsid: 7), Take("x"));
+        ControlReply refusal = Add("y", nsid: 7);
+        Refused(refusal, ControlStatus.StatusWrongState, "ask for no number");
+        Assert.Equal(ErrorCode.NumberUsed, refusal.Code);
+        Assert.Empty(Db.Namespaces);
+        Assert.Equal(7u, Add("x", nsid: 7).SubsystemResult.Nsid);
+    }
+
+    [Fact]
+    public void A_subsystem_remembers_its_numbers_when_the_history_has_forgotten_them()
+    {
+        (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());
+        (_, _, _, _) = (Add("x"), Take("x"), Add("x", nsid: 1024), Take("x"));
+        ForgetHistory();
+        Assert.Equal(ErrorCode.NumberUsed, Add("y", nsid: 1).Code);
+        Assert.Equal(2u, Add("y").SubsystemResult.Nsid);
+    }
+
+    [Fact]
+    public void A_subsystem_without_unused_numbers_takes_only_its_former_images()
+    {
+        (_, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), Create());
+        (_, _) = (Add("x"), Take("x"));
+        NsidSet all = Enumerable.Range(1, 1024).Aggregate(NsidSet.Empty, (set, nsid) => set.With((uint)nsid));
+        Change(changes => changes.Put(Db with { UsedNsids = all }));
+        Refused(Add("y"), ControlStatus.StatusWrongState, "make a subsystem with another name");
+        Assert.Equal(1u, Add("x").SubsystemResult.Nsid);
+    }
+
+    [Fact]
+    public void Numbers_that_the_previous_release_has_used_stay_guarded()
+    {
+        Change(changes => changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes()));
+        (_, _, _, _) = (_mon.CreateImage("x"), _mon.CreateImage("y"), _mon.CreateImage("z"), Create());
+        (_, _, _) = (Add("x"), Add("y"), Take("x"));
+        Assert.True(Db.UsedNsids.IsEmpty);
+        Change(changes => changes.Put(Db with { Namespaces = [Db.Namespaces[0] with { IsReused = true }] }));
+        _ = Take("y");
+        Assert.Equal(ErrorCode.NumberUsed, Add("z", nsid: 1).Code);
+        Assert.Equal(ErrorCode.NumberUsed, Add("y", nsid: 2).Code); // hosts may know the image before it
+
+        Change(changes => changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Level = Levels.Own }).ToBytes()));
+        Assert.Equal(3u, Add("y").SubsystemResult.Nsid);
+        ForgetHistory();
+        Assert.All((uint[])[1, 2], nsid => Assert.Equal(ErrorCode.NumberUsed, Add("z", nsid).Code));
     }
 
     [Fact]
@@ -93,17 +144,28 @@ public sealed class MonSubsystemTests
     {
         ulong x = _mon.CreateImage("x").ImageCreateResult.Id;
         (_, _, _) = (Create(), Add("x"), Take("x"));
-        Assert.True(_mon.Do(VolumeAddition.RequestOf("db", ImageSpec.Parse("vol/x"), 1, true)).SubsystemResult.Reused);
-        Assert.Equal((1u, 4096, 0ul), Db.Namespaces.Select(one => (one.Nsid, one.BlockBytes, one.Snapshot)).Single());
+        ImageSpec image = ImageSpec.Parse("vol/x");
+        Assert.Equal(ErrorCode.NumberUsed, _mon.Do(VolumeAddition.RequestOf("db", image, 1, true)).Code);
+        _ = _mon.Do(VolumeAddition.RequestOf("db", image, 0, true));
+        Assert.Equal((2u, 4096, 0ul), Db.Namespaces.Select(one => (one.Nsid, one.BlockBytes, one.Snapshot)).Single());
         const string Nqn = "nqn.2026-01.org.example:s";
-        Assert.Equal([false, false, true], ((bool[])[true, true, false]).Select(isLarge => _mon.Do(new ControlRequest
+        Assert.Equal(ControlStatus.StatusOk, Offer(Nqn, x, hasLargeBlocks: true).Status);
+        Assert.Equal(ErrorCode.NumberUsed, Offer(Nqn, x).Code);
+    }
+
+    [Fact]
+    public void The_default_nqn_of_an_image_is_that_of_no_other_volume()
+    {
+        NamespaceInfo volume = new(1, new(7));
+        NamespaceInfo[] volumes =
+            [volume, new(1, new(8)), volume with { Snapshot = 4 }, volume with { HasLargeBlocks = true }];
+        foreach (string name in (string[])["vol/disk", $"vol/{new string('i', 64)}@{new string('s', 64)}"])
         {
-            ImageOffer = new() { Nqn = Nqn, Image = x, LargeBlocks = isLarge },
-        }).SubsystemResult.Reused).ToArray());
-        Assert.Equal([false, true], ((bool[])[true, false]).Select(isLarge => _mon.Do(new ControlRequest
-        {
-            HostView = new() { Nqn = Nqn, Nsid = 1, Image = x, LargeBlocks = isLarge, Identified = isLarge },
-        }).SubsystemResult.Reused).ToArray());
+            string[] nqns = Array.ConvertAll(volumes, one => Nqns.OfImage(MonFixture.Cluster, name, one));
+            Assert.Distinct(nqns);
+            Assert.All(nqns, nqn => Assert.True(Nqns.IsValid(nqn)));
+            Assert.All(nqns, nqn => Assert.Equal(nqn, Nqns.Shorten(MonFixture.Cluster, nqn)));
+        }
     }
 
     /// <summary>Monitors of 0.2.0 refuse numbers above 1,024, and its gateways serve no snapshots.</summary>
@@ -121,41 +183,24 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
-    public void A_gateway_of_one_image_hears_whether_its_nqn_had_another()
+    public void A_gateway_of_one_image_gets_no_nqn_that_had_another()
     {
         ulong x = _mon.CreateImage("x").ImageCreateResult.Id, y = _mon.CreateImage("y").ImageCreateResult.Id;
         const string Nqn = "nqn.2026-01.org.example:s";
-        bool IsReused(string nqn, ulong image) =>
-            _mon.Do(new ControlRequest { ImageOffer = new() { Nqn = nqn, Image = image } }).SubsystemResult.Reused;
-        Assert.Equal([false, false, true, true, true], ((ulong[])[x, x, y, y, x]).Select(image => IsReused(Nqn, image))
-            .ToArray());
+        Assert.Equal(ControlStatus.StatusOk, Offer(Nqn, x).Status);
+        Refused(Offer(Nqn, y), ControlStatus.StatusPermission, "--nqn");
+        Assert.Equal(ControlStatus.StatusOk, Offer(Nqn, x).Status);
         (_, _) = (Create(Nqn), Create());
-        Assert.Equal(2u, Add("x", subsystem: Nqn).SubsystemResult.Nsid);
-        _ = Add("y");
-        Assert.False(IsReused(Db.Nqn, y) || Db.Namespaces.Single().IsReused);
-        Assert.True(IsReused(Db.Nqn, x));
-        Assert.True(Db.Namespaces.Single().IsReused); // hosts may come from that gateway
+        Assert.Equal(2u, Add("y", subsystem: Nqn).SubsystemResult.Nsid);
+        _ = Add("x");
+        Assert.Equal(ControlStatus.StatusOk, Offer(Db.Nqn, x).Status);
+        Assert.Equal(ErrorCode.NumberUsed, Offer(Db.Nqn, y).Code);
     }
 
     [Fact]
-    public void A_host_is_known_to_mean_only_the_image_that_it_has_identified_last()
+    public void Offers_take_no_room_from_retired_numbers()
     {
-        ulong x = _mon.CreateImage("x").ImageCreateResult.Id, y = _mon.CreateImage("y").ImageCreateResult.Id;
-        bool Means(ulong image, bool identified = false, string path = "a") => !_mon.Do(new ControlRequest
-        {
-            HostView = new() { Nqn = Host, Nsid = 1, Image = image, Path = path, Identified = identified },
-        }).SubsystemResult.Reused;
-        Assert.Equal((false, true, true, false), (Means(x), Means(x, identified: true), Means(x), Means(y)));
-        Assert.Equal((true, false, true), (Means(y, identified: true), Means(x), Means(y)));
-        Assert.False(Means(y, path: "b"));
-    }
-
-    [Fact]
-    public void Offers_and_views_take_no_room_from_retired_numbers()
-    {
-        ulong x = _mon.CreateImage("x").ImageCreateResult.Id;
-        _ = _mon.Do(new ControlRequest { ImageOffer = new() { Nqn = Host, Image = x } });
-        _ = _mon.Do(new ControlRequest { HostView = new() { Nqn = Host, Nsid = 1, Image = x, Identified = true } });
+        _ = Offer(Host, _mon.CreateImage("x").ImageCreateResult.Id);
         Assert.Equal(0, ListsOfRetired());
         (_, _, _) = (Create(), Add("x"), Take("x"));
         Assert.Equal(1, ListsOfRetired());

@@ -1,7 +1,6 @@
 using System;
 using System.Buffers.Binary;
 using Fastblock.Native.Base;
-using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
@@ -84,9 +83,8 @@ public sealed class LargeBlockTests
         _bench.Serve(Large);
         Assert.Equal(NoNamespace, host.Queues[0].Run(NvmeCommand.WriteZeroes(1, 8, 8)).Status);
         Assert.Equal(changes, _bench.Image.Changes);
-        _ = host.Admin.Run(NvmeCommand.Identify(2)).Ok();
-        _bench.Wait(NamespaceGate.VacantNanos);
-        Assert.NotEqual(before, host.Admin.Run(NvmeCommand.Identify(3, 1)).Ok().Received);
+        _bench.Serve(Large with { Nsid = 2 });
+        Assert.NotEqual(before, host.Admin.Run(NvmeCommand.Identify(3, 2)).Ok().Received);
         _bench.AssertAtRest();
     }
 

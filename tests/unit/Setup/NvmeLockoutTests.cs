@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.HostKeys;
@@ -38,6 +39,17 @@ public sealed class NvmeLockoutTests
     [InlineData("192.0.2.1:4420", false, true)]
     public void A_gateway_that_loses_no_host_may_restart(string address, bool hasTrust, bool refusesAlready) =>
         Assert.Empty(Lines(address, hasTrust, refusesAlready));
+
+    [Fact]
+    public void A_volume_with_a_reused_number_is_named()
+    {
+        NamespaceInfo volume = new(7, new(_mon.CreateImage("x").ImageCreateResult.Id), IsReused: true);
+        MonChanges changes = new(_mon.Store);
+        changes.Put(_mon.Map.Fabrics.Subsystems.First() with { Namespaces = [volume] });
+        _mon.Apply(changes);
+        string line = Assert.Single(Lines("192.0.2.1:4420", hasTrust: true));
+        Assert.Matches("^vol/x .* 'fastblock subsystem remove db 7'", line);
+    }
 
     private List<string> Lines(string address, bool hasTrust = false, bool needsProof = false)
     {

@@ -122,20 +122,25 @@ public sealed class MonAuthTests
         ulong theirs = _mon.CreateImage("theirs").ImageCreateResult.Id;
         _ = _mon.Do(new() { SubsystemCreate = new() { Subsystem = Nqn } });
         _ = _mon.Do(new() { NamespaceAdd = new() { Subsystem = Nqn, Pool = "vol", Image = "theirs" } });
+        _ = _mon.Do(new() { SubsystemCreate = new() { Subsystem = $"{Nqn}:later" } });
+        _ = _mon.Do(new()
+        {
+            NamespaceAdd = new() { Subsystem = $"{Nqn}:later", Pool = "vol", Image = "own", Nsid = 2 },
+        });
         _ = Mode(AuthMode.AuthOptional, "admin", key: 1);
         _ = Add("tenant", 2, grants: [Write("vol", "own"), Write("vol", "theirs")]);
         _ = Add("manager", 3, grants: new AuthGrantName { Level = AuthLevel.Manage, Pool = "vol" });
         ControlStatus Offer(string nqn, ulong image) =>
             _mon.Do(new() { ImageOffer = new() { Nqn = nqn, Image = image } }).Status;
-        bool IsReused() => _mon.Map.Fabrics.Subsystems.Single().Namespaces[0].IsReused;
         As("tenant", 2);
         Assert.Equal(ControlStatus.StatusPermission, Offer(Nqn, own));
         Assert.Equal((ControlStatus.StatusOk, ControlStatus.StatusOk), (Offer($"{Nqn}2", own), Offer(Nqn, theirs)));
-        Assert.False(IsReused());
+        Assert.Equal(ControlStatus.StatusPermission, Offer($"{Nqn}:later", own));
         foreach ((string name, byte key) in ((string, byte)[])[("manager", 3), ("admin", 1)])
         {
             As(name, key);
-            Assert.Equal((ControlStatus.StatusOk, true), (Offer(Nqn, own), IsReused()));
+            Assert.Equal(ControlStatus.StatusPermission, Offer(Nqn, own)); // its number 1 is taken
+            Assert.Equal(ControlStatus.StatusOk, Offer($"{Nqn}:later", own));
         }
     }
 

@@ -113,7 +113,7 @@ public sealed class SnapshotCommandTests : SnapFixture
         Ok(Drop("a"));
         Assert.Equal(id, Mon.Map.Fabrics.Subsystems.Single().Namespaces.Single().Snapshot);
         Ok(Drop("a@s"));
-        Assert.True(Ok(Add("a", nsid: 1)).SubsystemResult.Reused);
+        Refused(Add("a", nsid: 1), StatusWrongState, "has stood for another image");
 
         ControlReply Add(string name, uint nsid = 0) =>
             Mon.Do(new() { NamespaceAdd = new() { Subsystem = "db", Pool = "vol", Image = name, Nsid = nsid } });
@@ -129,7 +129,7 @@ public sealed class SnapshotCommandTests : SnapFixture
         Assert.Distinct(Enumerable.Range(0, 256).Select(both =>
         {
             MonChanges changes = new(Mon.Store);
-            history.Set(changes, "db", new(1, new((ulong)both / 16), Snapshot: ((ulong)both % 16) + 1));
+            history.Note(changes, "db", new(1, new((ulong)both / 16), Snapshot: ((ulong)both % 16) + 1));
             return Convert.ToHexString(changes.Entries.Single().Value!);
         }));
     }

@@ -195,10 +195,10 @@ public sealed class TenantRuleTests
         _ = Ok(Admin(new() { SubsystemCreate = new() { Subsystem = "alice.db" } }));
         _ = Ok(Admin(new() { NamespaceRemove = new() { Subsystem = "bob.db", Nsid = 1 } }));
         _ = Ok(Admin(new() { SubsystemSet = new() { Subsystem = "bob.db", Pool = "common" } }));
-        Assert.All((string[])["alice.db", "bob.db"], name => Assert.True(Ok(Admin(new()
+        Assert.All((string[])["alice.db", "bob.db"], name => Assert.Equal(ErrorCode.NumberUsed, Admin(new()
         {
             NamespaceAdd = new() { Subsystem = name, Pool = "common", Image = "gold", Nsid = 1, Shared = true },
-        })).SubsystemResult.Reused));
+        }).Code));
     }
 
     [Fact]

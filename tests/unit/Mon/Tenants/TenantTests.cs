@@ -185,7 +185,7 @@ public sealed class TenantTests
         List<KeyValuePair<string, StoreValue>> own =
             [.. world.Mon.Store.Values.Where(one => IsOfAlice(world, one.Key))];
         foreach ((string prefix, int most) in ((string, int)[])[(MapKeys.Images, 115), (MapKeys.Groups, 120),
-            (MapKeys.Schedules, 12), (MapKeys.Subsystems, 24), ("req/", 128), ("event/", 256), ("nsid/", 3 * 64)])
+            (MapKeys.Schedules, 12), (MapKeys.Subsystems, 24), ("req/", 128), ("event/", 256), ("nsid/", 2 * 64)])
         {
             Assert.InRange(own.Count(one => one.Key.StartsWith(prefix, StringComparison.Ordinal)), 0, most);
         }

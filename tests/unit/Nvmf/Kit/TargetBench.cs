@@ -77,9 +77,6 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     public bool HasOtherGateway { get; set; }
     public bool GrantsReservations { get; set; }
 
-    /// <summary>Hosts of which the cluster knows that they have identified a volume.</summary>
-    public HashSet<(string Path, NamespaceInfo Volume)> Identified { get; init; } = [];
-
     public TargetCore Core { get; }
     public Gateway Gateway { get; }
     public List<string> Lines { get; } = [];
@@ -189,14 +186,6 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         {
             WithdrawnAt = ImageOf(volume).Info?.WithdrawnAt ?? 0,
         };
-
-    async ReactorTask<bool?> IVolumeBackend.HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path,
-        bool isIdentified)
-    {
-        await ReactorTask.Completed;
-        if (isIdentified) { _ = Identified.Add((path, volume)); }
-        return Identified.Contains((path, volume));
-    }
 
     async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
