@@ -7,6 +7,7 @@ using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -386,9 +387,12 @@ internal sealed class VstartCluster : IDisposable
         bool wasOurs = _settings.NvmfPort != 0;
         int port = _servers.IsRunning("nvmf") && wasOurs ? _settings.NvmfPort
             : _ports.Take(wasOurs ? _settings.NvmfPort : NvmfPortFirst, wasOurs);
-        string nqn = Nqns.Resolve(Guid.Parse(ClusterUuid()), NvmfImageName)!;
-        _ = TryStart("nvmf", ["nvmf", $"{PoolName}/{NvmfImageName}", "--listen", $"127.0.0.1:{port}", "--nqn", nqn,
-            "--config", _directory.Config, .. Key]);
+        string image = $"{PoolName}/{NvmfImageName}";
+        ControlReply found = _admin.Ask(new() { Find = new() { Pool = PoolName, Prefix = NvmfImageName, Limit = 1 } });
+        ClusterSession.Require(found, "vstart");
+        NamespaceInfo volume = new(1, new ImageId(found.FindResult.Items[0].Image));
+        string nqn = Nqns.OfImage(Guid.Parse(ClusterUuid()), image, volume);
+        _ = TryStart("nvmf", ["nvmf", image, "--listen", $"127.0.0.1:{port}", "--config", _directory.Config, .. Key]);
         _admin.WaitForFact("the NVMe gateway", () => !FreePorts.IsFree(port));
         _settings = _settings with { NvmfPort = port };
         _settings.Save(_directory.Settings);
