@@ -10,6 +10,7 @@ import contextlib
 import hashlib
 import ipaddress
 import json
+import secrets
 import time
 from typing import Any, Collection, Iterator, Mapping
 
@@ -38,6 +39,8 @@ RETRY_SECONDS = 0.25
 HOSTS_OF_VOLUME = 8  # each takes a subsystem, and users of the API can invent hosts
 IDLE_SUBSYSTEMS = 32  # further empty ones are removed: other backends may need their places
 SUBSYSTEM_PREFIX = "cinder-"
+HOST_DIGITS = 16  # of a host's id in the name of its subsystem, which must leave room for a tenant's name
+RANDOM_DIGITS = 7
 VOLUME_LABEL = "cinder.volume"
 CLONE_LABEL = "cinder.clone"  # on a snapshot that exists only while this volume is cloned from it
 KEPT_LABEL = "cinder.kept"  # hosts that may have a volume without an attachment, after a detach or a failed attach
@@ -108,20 +111,32 @@ def portals_of(gateways: list[dict[str, Any]]) -> list[tuple[str, str, str]]:
 
     Nova keeps the list, so it includes gateways that are away now. Loopback counts only if there is nothing else.
     """
-    found = []
+    found, untrusting = [], set()
     for gateway in sorted(gateways, key=lambda one: bool(one["state"] != "running")):
         for address in gateway["addresses"]:
-            if not address.startswith("rdma://"):
-                host, _, port = address.rpartition(":")
-                found.append((host.strip("[]"), port, gateway["state"]))
-    found = [one for one in found if not ipaddress.ip_address(one[0]).is_loopback] or found
+            if address.startswith("rdma://"):
+                continue
+            host, _, port = address.rpartition(":")
+            host = host.strip("[]")
+            if gateway["needs_proof"] and not ipaddress.ip_address(host).is_loopback:
+                untrusting.add(gateway["name"])
+            else:
+                found.append((host, port, gateway["state"]))
+    remote = [one for one in found if not ipaddress.ip_address(one[0]).is_loopback]
+    if untrusting:
+        remedy = (f"os-brick passes no NVMe secret, so the gateways {', '.join(sorted(untrusting))} refuse compute "
+                  "hosts: set trust_network under [nvmf] in their fastblock.toml, and restart them")
+        if not any(state == "running" for _, _, state in remote):
+            raise FastblockError(remedy)
+        LOG.warning("A volume gets fewer paths: %s", remedy)
+    found = remote or found
     if not any(state == "running" for _, _, state in found):
         raise FastblockError("no gateway serves NVMe/TCP: start 'fastblock nvmf'")
     return [(host, port, "tcp") for host, port, _ in found]
 
 
 class FastblockDriver(driver.VolumeDriver):
-    """Volumes are images of one pool. Each host gets its volumes through an NVMe subsystem of its own."""
+    """Volumes are images of one pool. Each host gets its volumes through NVMe subsystems of its own."""
 
     VERSION = "1.0.0"
 
@@ -357,14 +372,16 @@ class FastblockDriver(driver.VolumeDriver):
         self.validate_connector(connector)
         nqn, image = connector["nqn"], self._image(volume)
         with self._lock_hosts(volume):
-            is_new = self._check_host(volume, nqn)
             with self._lock_subsystems():
-                name = self._ensure_subsystem(nqn)
-                portals = portals_of(self._list_private(name, nqn)["gateways"])
+                listed = self._run("subsystem", "ls")
+                is_new = self._check_host(volume, nqn, listed)
+                portals = portals_of(listed["gateways"])
+                name = self._choose_subsystem(volume, nqn, listed) or self._new_subsystem(nqn)
+                self._list_private(name, nqn)
                 if is_new:  # after a failure, Cinder neither records the host nor detaches it
                     with only_warning("A failed attach would leave the volume to its host"):
                         self._note_kept(volume, self._host_id(nqn), True)
-                nsid = self._add(volume, name, connector)
+                name, nsid = self._add_or_move_on(volume, name, connector)
             subsystem = self._list_private(name, nqn)["subsystems"][0]
             uuids = {one["nsid"]: one["uuid"] for one in subsystem["volumes"]}
             if nsid not in uuids:
@@ -436,8 +453,11 @@ class FastblockDriver(driver.VolumeDriver):
                     self._note_kept(volume, host_id, False)
 
     def _detach_host(self, volume: objects.Volume, host_id: str) -> None:
-        for name in self._subsystems(host_id):
-            self._detach(volume, name)
+        subsystems = self._subsystems_of(host_id, self._run("subsystem", "ls"))
+        for subsystem in subsystems:
+            self._detach(volume, subsystem["name"])
+        if not subsystems:
+            self._usage()  # fails if they are only hidden from the key
         self._note_kept(volume, host_id, False)
 
     def _detach_volume(self, context: contexts.RequestContext, attach_info: Any, volume: objects.Volume,
@@ -451,21 +471,40 @@ class FastblockDriver(driver.VolumeDriver):
         """Keeps an empty subsystem from its removal until it has got its volume."""
         return lockutils.lock(f"fastblock-{self._pool}")
 
-    def _own_subsystems(self) -> list[Any]:
-        return [one for one in self._run("subsystem", "ls")["subsystems"]
-                if [self._subsystem(nqn) for nqn in one["hosts"]] == [one["name"].removeprefix(f"{self._pool}.")]]
+    def _is_named_after(self, subsystem: Any, host_id: str) -> bool:
+        """A pool may have become a tenant's since the attach, or have ceased to be one."""
+        name: str = subsystem["name"].removeprefix(f"{self._pool}.")
+        # The first form is that of drivers up to 0.4.0.
+        return name == SUBSYSTEM_PREFIX + host_id or name.startswith(f"{SUBSYSTEM_PREFIX}{host_id[:HOST_DIGITS]}-")
 
-    def _check_host(self, volume: objects.Volume, nqn: str) -> bool:
+    def _subsystems_of(self, host_id: str, listed: Any) -> list[Any]:
+        """Returns the subsystems of a host, the oldest first."""
+        return sorted((one for one in listed["subsystems"] if self._is_named_after(one, host_id)),
+                      key=lambda one: int(one["created_ms"]))
+
+    def _own_subsystems(self, listed: Any) -> list[Any]:
+        return [one for one in listed["subsystems"]
+                if len(one["hosts"]) == 1 and self._is_named_after(one, self._host_id(one["hosts"][0]))]
+
+    def _entries(self, volume: objects.Volume, subsystem: Any) -> list[Any]:
+        return [entry for entry in subsystem["volumes"] if entry["image"] == self._image(volume)]
+
+    def _check_host(self, volume: objects.Volume, nqn: str, listed: Any) -> bool:
         """Raises unless the host may have the volume. Returns True if it does not have it yet."""
         if nqn not in (self.configuration.fastblock_hosts or [nqn]):
             raise FastblockError(f"host {nqn} gets no volume: add it to 'fastblock_hosts'")
-        hosts = {one["hosts"][0] for one in self._own_subsystems()
-                 if any(entry["image"] == self._image(volume) for entry in one["volumes"])}
+        hosts = {one["hosts"][0] for one in self._own_subsystems(listed) if self._entries(volume, one)}
         if nqn not in hosts and len(hosts) >= HOSTS_OF_VOLUME:
             raise FastblockError(f"{len(hosts)} hosts have {self._image(volume)}, which is the limit: detach it first")
         return nqn not in hosts
 
-    def _ensure_subsystem(self, nqn: str) -> str:
+    def _choose_subsystem(self, volume: objects.Volume, nqn: str, listed: Any) -> str | None:
+        """Returns the host's subsystem that has the volume, or else its newest."""
+        subsystems = self._subsystems_of(self._host_id(nqn), listed)
+        chosen = [one for one in subsystems if self._entries(volume, one)] or subsystems
+        return str(chosen[-1]["name"]) if chosen else None
+
+    def _new_subsystem(self, nqn: str) -> str:
         try:
             return self._create_subsystem(nqn)
         except FastblockError as error:
@@ -475,21 +514,38 @@ class FastblockDriver(driver.VolumeDriver):
         return self._create_subsystem(nqn)
 
     def _create_subsystem(self, nqn: str) -> str:
-        name = self._subsystem(nqn)
+        """The name is random, since the host may still know the volume numbers of a removed subsystem."""
+        name = f"{SUBSYSTEM_PREFIX}{self._host_id(nqn)[:HOST_DIGITS]}-{secrets.token_hex()[:RANDOM_DIGITS]}"
         try:
-            self._run("subsystem", "create", name, "--allow", nqn, unless={"exists"})
+            self._run("subsystem", "create", name, "--allow", nqn, "--no-secret")
         except FastblockError as error:
             if error.reason != "permission":
                 raise
             name = f"{self._pool}.{name}"  # the new subsystems of a tenant
-            self._run("subsystem", "create", name, "--allow", nqn, unless={"exists"})
+            self._run("subsystem", "create", name, "--allow", nqn, "--no-secret")
         return name
 
     def _remove_idle_subsystems(self, keep: int) -> None:
-        """Keeps the oldest. The monitors refuse to remove one that has got a volume meanwhile."""
-        idle = [one for one in self._own_subsystems() if not one["volumes"] and not one["secured_hosts"]]
-        for subsystem in sorted(idle, key=lambda one: int(one["created_ms"]))[keep:]:
-            self._run("subsystem", "rm", subsystem["name"], unless={"no_subsystem", "wrong_state"})
+        """Keeps the oldest, unless their host has a newer one. The monitors refuse to remove one that has got a volume
+        meanwhile."""
+        own = sorted(self._own_subsystems(self._run("subsystem", "ls")), key=lambda one: int(one["created_ms"]))
+        newest = {one["hosts"][0]: one["name"] for one in own}
+        idle = [one["name"] for one in own if not one["volumes"] and not one["secured_hosts"]]
+        kept = [name for name in idle if name in newest.values()][:keep]
+        for name in idle:
+            if name not in kept:
+                self._run("subsystem", "rm", name, unless={"no_subsystem", "wrong_state"})
+
+    def _add_or_move_on(self, volume: objects.Volume, name: str, connector: Mapping[str, Any]) -> tuple[str, Any]:
+        """Returns the volume's subsystem and number. A host gets a new subsystem when its numbers are used up."""
+        try:
+            return name, self._add(volume, name, connector)
+        except FastblockError as error:
+            if error.reason != "number_used":
+                raise
+        self._detach(volume, name)  # monitors of 0.4.0 list it there all the same
+        name = self._new_subsystem(connector["nqn"])
+        return name, self._add(volume, name, connector)
 
     def _add(self, volume: objects.Volume, name: str, connector: Mapping[str, Any]) -> Any:
         """Returns the volume's number. All connections of one host have the mode of the first."""
@@ -520,15 +576,17 @@ class FastblockDriver(driver.VolumeDriver):
         subsystem = listed["subsystems"][0]
         if subsystem["any_host"] or subsystem["hosts"] != [nqn]:
             raise FastblockError(f"subsystem {name} must allow {nqn} and no other host: 'fastblock subsystem ls'")
+        if subsystem["secured_hosts"]:
+            raise FastblockError(f"os-brick passes no NVMe secret, but {nqn} has one in subsystem {name}: "
+                                 "deny that host, and allow it with --no-secret")
         return listed
 
     def _detach_all(self, volume: objects.Volume) -> None:
-        image = self._image(volume)
         if not self._exists(volume):  # fails if the key may not see it: its subsystems would be hidden, too
             return
         for subsystem in self._run("subsystem", "ls")["subsystems"]:
-            has_image = any(one["image"] == image for one in subsystem["volumes"])
-            if has_image and subsystem["name"].removeprefix(f"{self._pool}.").startswith(SUBSYSTEM_PREFIX):
+            is_own = subsystem["name"].removeprefix(f"{self._pool}.").startswith(SUBSYSTEM_PREFIX)
+            if is_own and self._entries(volume, subsystem):
                 self._detach(volume, subsystem["name"])
 
     def _detach(self, volume: objects.Volume, subsystem: str) -> None:
@@ -548,18 +606,9 @@ class FastblockDriver(driver.VolumeDriver):
     def _snapshot(self, snapshot: objects.Snapshot) -> str:
         return f"{self._pool}/{snapshot.volume_name}@{snapshot.name}"
 
-    def _subsystem(self, nqn: str) -> str:
-        """Each pool has its own: a key changes a subsystem only if it may manage all volumes there."""
-        return SUBSYSTEM_PREFIX + self._host_id(nqn)
-
     def _host_id(self, nqn: str) -> str:
+        """Each pool has its own subsystems: a key changes one only if it may manage all volumes there."""
         return hashlib.sha256(f"{self._pool} {nqn}".encode()).hexdigest()[:24]
-
-    def _subsystems(self, host_id: str) -> list[str]:
-        """A pool may have become a tenant's since the attach, or have ceased to be one."""
-        name = SUBSYSTEM_PREFIX + host_id
-        listed = self._run("subsystem", "ls")["subsystems"]
-        return [name, *(one["name"] for one in listed if one["name"] == f"{self._pool}.{name}")]
 
     # ---- commands ----
 

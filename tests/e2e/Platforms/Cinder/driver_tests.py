@@ -356,10 +356,35 @@ class Hosts(unittest.TestCase):
 
     def test_portals_are_those_that_other_machines_reach_by_tcp(self) -> None:
         from fastblock_cinder import portals_of
-        away = {"state": "stopped", "addresses": ["192.0.2.1:4420"]}
-        there = {"state": "running", "addresses": ["127.0.0.1:4420", "[2001:db8::1]:4421", "rdma://192.0.2.2:4420"]}
+        away = {"state": "stopped", "addresses": ["192.0.2.1:4420"], "needs_proof": False}
+        there = {"state": "running", "addresses": ["127.0.0.1:4420", "[2001:db8::1]:4421", "rdma://192.0.2.2:4420"],
+                 "needs_proof": False}
         self.assertEqual([("2001:db8::1", "4421", "tcp"), ("192.0.2.1", "4420", "tcp")], portals_of([away, there]))
         self.assertRaisesRegex(exception.CinderException, "no gateway", portals_of, [away])
+        strict = {"name": "gw", "state": "running", "addresses": ["127.0.0.1:4420", "192.0.2.3:4420"],
+                  "needs_proof": True}
+        self.assertEqual(portals_of([there]), portals_of([strict, there]))
+        self.assertRaisesRegex(exception.CinderException, "gw refuse.*trust_network", portals_of, [away, strict])
+
+    def test_a_host_gets_a_new_subsystem_when_its_numbers_are_used_up(self) -> None:
+        driver, old, new, host = service.driver, service.create(), service.create(), new_host()
+        name = f"cinder-{driver._host_id(host['nqn'])}"  # as a driver of 0.4.0 has made it
+        first = service.cli("subsystem", "create", name, "--allow", host["nqn"], "--no-secret")["nqn"]
+        execute = driver._execute
+
+        def with_one_number(*command: str) -> object:
+            return execute(*command, *(["--nsid", "1"] if command[1:4] == ("subsystem", "add", name) else []))
+
+        with mock.patch.object(driver, "_execute", with_one_number):
+            self.assertEqual(first, driver.initialize_connection(old, host)["data"]["target_nqn"])
+            driver.terminate_connection(old, host)
+            second = driver.initialize_connection(new, host)["data"]["target_nqn"]
+        self.assertNotEqual(first, second)
+        driver.get_volume_stats(refresh=True)
+        self.assertEqual([second], [one["nqn"] for one in service.cli("subsystem", "ls")["subsystems"]
+                                    if one["hosts"] == [host["nqn"]]])
+        driver.terminate_connection(new, host)
+        self.assertEqual(set(), hosts_of(new))
 
 
 class Failures(unittest.TestCase):
