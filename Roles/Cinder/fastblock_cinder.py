@@ -73,16 +73,23 @@ def only_warning(effect: str) -> Iterator[None]:
         LOG.warning("%s: %s", effect, error)
 
 
-def is_read_only(volume: objects.Volume, connector: Mapping[str, Any]) -> bool:
-    """True if a connection is for a guest that may not write."""
+def asks_read_only(volume: objects.Volume, connector: Mapping[str, Any]) -> bool | None:
+    """True if a connection is for a guest that may not write. None if Cinder has not stored the mode yet."""
     if "mode" not in connector and volume.status not in {"reserved", "attaching", "in-use"}:
         return False  # Cinder itself also fills read-only volumes
     if (volume.migration_status or "").startswith("target:"):
         return False  # it has the flags of its source, and the hypervisor fills it
-    flags = db.volume_admin_metadata_get(contexts.get_admin_context(), volume.id)
-    if "readonly" in flags:  # Cinder's API sets the mode 'ro' also if this flag is 'False'
-        return bool(flags["readonly"] == "True" or flags.get("attached_mode") == "ro")
-    return "ro" in (connector.get("mode"), flags.get("attached_mode"))
+    context = contexts.get_admin_context()
+    flags = db.volume_admin_metadata_get(context, volume.id)
+    if flags.get("readonly") == "True" or flags.get("attached_mode") == "ro":
+        return True
+    mode = connector.get("mode", "rw")
+    if "readonly" in flags:  # 'False' means what no flag means, but makes Cinder's API set the mode 'ro'
+        db.volume_admin_metadata_delete(context, volume.id, "readonly")
+        if mode == "ro":
+            raise FastblockError(f"the flag readonly=False of {volume.name} has hidden this attachment's mode. "
+                                 "The flag is deleted: delete the attachment, and attach the volume again")
+    return None if mode is None else bool(mode == "ro")
 
 
 def limits_of(specs: Mapping[str, str], size_gib: int) -> dict[str, int]:
@@ -376,12 +383,15 @@ class FastblockDriver(driver.VolumeDriver):
                 listed = self._run("subsystem", "ls")
                 is_new = self._check_host(volume, nqn, listed)
                 portals = portals_of(listed["gateways"])
+                read_only = asks_read_only(volume, connector)
+                if read_only is None:
+                    read_only = self._is_read_only_elsewhere(volume, listed)
                 name = self._choose_subsystem(volume, nqn, listed) or self._new_subsystem(nqn)
                 self._list_private(name, nqn)
                 if is_new:  # after a failure, Cinder neither records the host nor detaches it
                     with only_warning("A failed attach would leave the volume to its host"):
                         self._note_kept(volume, self._host_id(nqn), True)
-                name, nsid = self._add_or_move_on(volume, name, connector)
+                name, nsid = self._add_or_move_on(volume, name, connector, read_only)
             subsystem = self._list_private(name, nqn)["subsystems"][0]
             uuids = {one["nsid"]: one["uuid"] for one in subsystem["volumes"]}
             if nsid not in uuids:
@@ -416,6 +426,24 @@ class FastblockDriver(driver.VolumeDriver):
     def _recorded_connectors(volume: objects.Volume) -> list[Mapping[str, Any]]:
         recorded = objects.VolumeAttachmentList.get_all_by_volume_id(contexts.get_admin_context(), volume.id)
         return [one.connector for one in recorded if one.connector]
+
+    def _is_read_only_elsewhere(self, volume: objects.Volume, listed: Any) -> bool:
+        """Returns the mode for an attachment that one call creates and connects. Nova does that in a migration, where
+        the instance has another attachment."""
+        recorded = objects.VolumeAttachmentList.get_all_by_volume_id(contexts.get_admin_context(), volume.id)
+        instances = {one.instance_uuid for one in recorded if not one.connector and one.attach_mode is None}
+        others = [one for one in recorded if one.connector and one.instance_uuid and {one.instance_uuid} == instances]
+        # The gateways' mode counts: Cinder records none for an attachment that an earlier migration has made.
+        modes = {bool(entry["read_only"]) for one in others
+                 for subsystem in self._subsystems_of(self._host_id(one.connector.get("nqn")), listed)
+                 for entry in self._entries(volume, subsystem)}
+        if not modes:
+            raise FastblockError("Cinder tells no mode if one call creates and connects an attachment: create it "
+                                 "without a connector, then update it")
+        if False in modes and (True in modes or any(one.attach_mode == "ro" for one in others)):
+            raise FastblockError(f"{volume.name} is writable, but attached in the mode 'ro': detach it, and attach it "
+                                 "again")
+        return True in modes
 
     def _count_on(self, volume: objects.Volume, nqn: str) -> int:
         return sum(one.get("nqn") == nqn for one in self._recorded_connectors(volume))
@@ -536,39 +564,35 @@ class FastblockDriver(driver.VolumeDriver):
             if name not in kept:
                 self._run("subsystem", "rm", name, unless={"no_subsystem", "wrong_state"})
 
-    def _add_or_move_on(self, volume: objects.Volume, name: str, connector: Mapping[str, Any]) -> tuple[str, Any]:
+    def _add_or_move_on(self, volume: objects.Volume, name: str, connector: Mapping[str, Any],
+                        read_only: bool) -> tuple[str, Any]:
         """Returns the volume's subsystem and number. A host gets a new subsystem when its numbers are used up."""
         try:
-            return name, self._add(volume, name, connector)
+            return name, self._add(volume, name, connector, read_only)
         except FastblockError as error:
             if error.reason != "number_used":
                 raise
         self._detach(volume, name)  # monitors of 0.4.0 list it there all the same
         name = self._new_subsystem(connector["nqn"])
-        return name, self._add(volume, name, connector)
+        return name, self._add(volume, name, connector, read_only)
 
-    def _add(self, volume: objects.Volume, name: str, connector: Mapping[str, Any]) -> Any:
-        """Returns the volume's number. All connections of one host have the mode of the first."""
-        def add(read_only: bool) -> Any:
-            command = "subsystem", "add", name, self._image(volume), "--shared"
-            if read_only:
-                if added := self._run(*command, "--read-only", unless={"upgrade_needed"}):
-                    return added["nsid"]
-                LOG.warning("Only the hypervisor keeps %s read-only: upgrade monitors and gateways", volume.name)
-            return self._run(*command)["nsid"]
+    def _add(self, volume: objects.Volume, name: str, connector: Mapping[str, Any], read_only: bool) -> Any:
+        """Returns the volume's number. All connections of one host have one mode."""
+        def add(protected: bool) -> Any:
+            options = ["--read-only"] if protected else []
+            return self._run("subsystem", "add", name, self._image(volume), "--shared", *options)["nsid"]
 
-        wanted = is_read_only(volume, connector)
         try:
-            return add(wanted)
+            return add(read_only)
         except FastblockError as error:
             if error.reason != "differs":
                 raise
             if volume.attach_status != "attached":  # an interrupted call has left the other mode
                 self._detach(volume, name)
-                return add(wanted)
-            if not wanted and "mode" in connector:  # a guest that writes
+                return add(read_only)
+            if read_only or "mode" in connector:
                 raise
-        return add(not wanted)
+        return add(True)  # Cinder itself reads a volume that a guest on its host may only read
 
     def _list_private(self, name: str, nqn: str) -> Any:
         """Lists a subsystem that admits only this host. Another key may have made it first."""

@@ -112,10 +112,11 @@ class Service:
             one.save()
         self.manager.revert_to_snapshot(self.context, volume, snapshot)
 
-    def attach(self, volume: objects.Volume, connector: dict[str, Any], mode: str = "rw") -> Any:
-        """Returns the connection as Nova receives it."""
+    def attach(self, volume: objects.Volume, connector: dict[str, Any], mode: str | None = "rw",
+               instance: str | None = None) -> Any:
+        """Returns the connection as Nova receives it. The mode is None if one call creates and connects it."""
         attachment = objects.VolumeAttachment(self.context, volume_id=volume.id, attach_status="reserved",
-                                              attach_mode=mode, instance_uuid=str(uuid.uuid4()))
+                                              attach_mode=mode, instance_uuid=instance or str(uuid.uuid4()))
         attachment.create()
         connection = self.manager.attachment_update(self.context, volume, dict(connector), attachment.id)
         self.manager.db.volume_attachment_update(self.context, attachment.id, {"attach_status": "attached"})

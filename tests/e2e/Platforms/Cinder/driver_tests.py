@@ -64,6 +64,10 @@ def hosts_of(volume: objects.Volume) -> set[str]:
             if any(entry["image"] == image(volume) for entry in one["volumes"])}
 
 
+def is_protected(connection: Any) -> bool:
+    return bool(service.cli("subsystem", "ls", connection["target_nqn"])["subsystems"][0]["volumes"][0]["read_only"])
+
+
 def scribble(volume: objects.Volume) -> bytes:
     """Writes a random first block, and returns it."""
     block, server = os.urandom(BLOCK), uuid.uuid4().hex
@@ -271,11 +275,30 @@ class Hosts(unittest.TestCase):
         nqn = service.driver.initialize_connection(volume, {**new_host(), "mode": "ro"})["data"]["target_nqn"]
         self.assertFalse(service.cli("subsystem", "ls", nqn)["subsystems"][0]["volumes"][0]["read_only"])
 
-    def test_the_mode_is_ignored_if_the_volume_is_marked_as_writable(self) -> None:
-        volume = service.create()
+    def test_a_flag_that_hides_the_mode_is_deleted(self) -> None:
+        volume, host = service.create(), new_host()
         service.manager.db.volume_admin_metadata_update(service.context, volume.id, {"readonly": "False"}, False)
-        nqn = service.driver.initialize_connection(volume, {**new_host(), "mode": "ro"})["data"]["target_nqn"]
-        self.assertFalse(service.cli("subsystem", "ls", nqn)["subsystems"][0]["volumes"][0]["read_only"])
+        self.assertRaisesRegex(exception.CinderException, "attach the volume again", service.attach, volume, host, "ro")
+        self.assertEqual(set(), hosts_of(volume))
+        self.assertEqual({}, service.manager.db.volume_admin_metadata_get(service.context, volume.id))
+        self.assertTrue(is_protected(service.attach(volume, host, "ro")))
+
+    def test_an_attachment_without_a_mode_takes_that_of_its_instance_or_fails(self) -> None:
+        for mode in "ro", "rw":
+            volume, instance = service.create(), str(uuid.uuid4())
+            source = service.attach(volume, new_host(), mode, instance)
+            for _ in range(2):
+                target = service.attach(volume, new_host(), None, instance)
+                self.assertEqual(mode == "ro", is_protected(target))
+                service.detach(volume, source)
+                source = target
+            self.assertRaisesRegex(exception.CinderException, "without a connector", service.attach, volume, new_host(),
+                                   None)
+
+    def test_a_read_only_attachment_never_joins_a_writable_one(self) -> None:
+        volume, host = service.create(), new_host()
+        service.attach(volume, host)
+        self.assertRaisesRegex(exception.CinderException, "is writable", service.attach, volume, host, "ro")
 
     def test_the_gateways_enforce_a_read_only_attachment(self) -> None:
         volume, host = service.create(), new_host()
