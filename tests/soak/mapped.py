@@ -199,6 +199,7 @@ def udev(host: MapHost) -> str:
     host.run(f"fastblock map vol/disk --guest && addpart {link} 1 0 65536 && udevadm settle")
     known = host.run("udevadm info /dev/fastblock/guests/*")
     require(known.count("DEVNAME=") == 2 and not re.search("ID_FS_TYPE|inner", known), known)
+    require(len(re.findall("^E: ID_CDROM", known, re.MULTILINE)) == 2, f"Proxmox VE would list it: {known}")
     host.run("mkdir /etc/lvm && fastblock doctor | grep '^MAP: LVM' && rmdir /etc/lvm")
     host.run("fastblock doctor | grep 'passed: .*MAP'")
     unmap(host, "disk")

@@ -39,6 +39,16 @@ public sealed partial class UnitFileTests
         Assert.Equal("exec", Setting("connect", "Type"));
     }
 
+    /// <summary>PVE::Diskmanage skips a device if a line of 'udevadm info' matches <c>^E: ID_CDROM</c>.</summary>
+    [Fact]
+    public void Proxmox_lists_the_disk_of_no_guest()
+    {
+        string rules = File.ReadAllText(RepositoryFiles.PathOf("Roles", "Setup", "files", "55-fastblock-map.rules"));
+        string[] parts = rules.Split("LABEL=\"fastblock_map_guest\"");
+        Assert.DoesNotContain("ENV{ID_CDROM", parts[0], StringComparison.Ordinal);
+        Assert.Matches(@"(?m)^ENV\{ID_CDROM_\w+\}=""1""$", parts[1]);
+    }
+
     [Fact]
     public void No_secret_of_a_host_stands_in_arguments()
     {
