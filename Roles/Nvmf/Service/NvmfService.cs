@@ -4,7 +4,6 @@ using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.Encryption;
@@ -61,7 +60,10 @@ internal sealed class NvmfService
         await UnlessEndingAsync(async () =>
         {
             ClusterMap first = await _session.MapAsync();
-            if (_options.Image is { } spec) { only = await OfferAsync(await SubsystemForAsync(first, spec)); }
+            if (_options.Image is not { } spec) { return; }
+            only = await SubsystemForAsync(first, spec);
+            // The default NQN has the image's id, so it cannot have stood for another one.
+            if (_options.Nqn.Length > 0) { await OfferAsync(only); }
         });
         if (_process.IsEnding) { return ExitCode.Ok; }
         ClusterMap map = _session.Mon.Map;
@@ -81,8 +83,13 @@ internal sealed class NvmfService
             FollowsRecords = only is null,
         };
         await UnlessEndingAsync(() => backend.Snapshots.LoadAsync(only is null ? [.. map.Fabrics.Subsystems] : [only]));
-        Gateway gateway = new(cores.ConvertAll(core => core.Target),
-            new GatewayOptions { Version = ThisAssembly.Version }, backend, log)
+        GatewayOptions rules = new()
+        {
+            Version = ThisAssembly.Version,
+            Trusted = _options.Trusted,
+            SecretOfAll = _options.Secret?.Secrets,
+        };
+        Gateway gateway = new(cores.ConvertAll(core => core.Target), rules, backend, log)
         {
             Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true),
         };
@@ -108,8 +115,11 @@ internal sealed class NvmfService
             {
                 gateway.Options = gateway.Options with { Number = number };
                 log.Info($"gateway '{_options.Name}' has number {number}");
-            }, OnLost, log);
-            _registration.OnDenied = gateway.SetPaused;
+            }, OnLost, log)
+            {
+                NeedsProof = _options.Trusted.IsEmpty,
+                OnDenied = gateway.SetPaused,
+            };
             if (_process.IsEnding) { _registration.GiveUp(); }
             await UnlessEndingAsync(_registration.StartAsync);
             if (_process.IsEnding) { return await StopAsync(gateway, cores); }
@@ -121,14 +131,14 @@ internal sealed class NvmfService
         backend.Snapshots.OnLearned = records.RunSoon;
         records.Start();
         foreach (PortRecord port in ports) { log.Info($"listening at {port.Text}"); }
+        if (!_options.Trusted.IsEmpty && _options.Secret is null)
+        {
+            log.Info($"hosts without a secret are served from {_options.Trusted}");
+        }
         if (only is not null)
         {
             log.Info($"image {_options.Image}: {ConnectLine(offered[0], only.Nqn)}");
             WarnIfInUse(map, only, log);
-            if (only.Namespaces[0].IsReused)
-            {
-                log.Warn($"this NQN has stood for another image: {NamespaceInfo.ReuseDanger}");
-            }
         }
         if (rpc is not null) { log.Info($"managed at {_options.RpcSocket}"); }
         await _process.ServeAsync(clients);
@@ -167,9 +177,8 @@ internal sealed class NvmfService
         }
     }
 
-    /// <summary>Asks the monitors whether hosts may know another image under this NQN. Without an answer they
-    /// may. Monitors of older versions keep no history.</summary>
-    private async ReactorTask<SubsystemInfo> OfferAsync(SubsystemInfo only)
+    /// <summary>Tells the monitors of the image under its NQN. Throws if hosts may know another one there.</summary>
+    private async ReactorTask OfferAsync(SubsystemInfo only)
     {
         NamespaceInfo volume = only.Namespaces[0];
         ControlReply reply = await _session.Mon.RequestAsync(new ControlRequest
@@ -182,18 +191,22 @@ internal sealed class NvmfService
                 LargeBlocks = volume.HasLargeBlocks,
             },
         }, _session.LeftNanos);
-        if (reply.Status is ControlStatus.StatusPermission)
+        string doing = $"image '{_options.Image}' is not served";
+        ClusterSession.Require(reply, doing);
+        if (reply.SubsystemResult.Reused)
         {
-            ClusterSession.Require(reply, $"image '{_options.Image}' is not served");
+            throw new OperatorException(ExitCode.Permission,
+                $"{doing}: {only.Nqn} has stood for another image: give an unused one with --nqn")
+            { Reason = ErrorCode.NumberUsed };
         }
-        bool isReused = reply.SubsystemResult?.Reused ?? !UnknownRequest.Is(reply);
-        return only with { Namespaces = [volume with { IsReused = isReused }] };
     }
 
     /// <summary>Returns the command by which a Linux host connects.</summary>
-    private static string ConnectLine(PortRecord port, string nqn) =>
-        $"nvme connect -t {(port.IsRdma ? "rdma" : "tcp")} -a {port.Address.Address} -s {port.Address.Port} "
-            + $"-n {ShellText.Quote(nqn)}";
+    private string ConnectLine(PortRecord port, string nqn)
+    {
+        string line = NvmeConnect.Line(port.Address, port.IsRdma, nqn);
+        return _options.Secret is { } secret ? $"{line} {secret.ConnectOption}" : line;
+    }
 
     private void WarnIfInUse(ClusterMap map, SubsystemInfo only, Log log)
     {
@@ -234,14 +247,13 @@ internal sealed class NvmfService
             throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }
         string serial = snapshot == 0 ? $"image-{image.Id.Value}" : VolumeIds.SerialOf("s", image.Id, snapshot);
-        string name = $"{spec.Pool}.{spec.NameInPool.Replace('@', '.')}";
+        NamespaceInfo volume = new(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks);
         return new SubsystemInfo
         {
-            Nqn = _options.Nqn.Length > 0 ? _options.Nqn
-                : Nqns.Resolve(map.Cluster!.Uuid, Names.IsValid(name) ? name : snapshot == 0 ? spec.Image : serial)!,
+            Nqn = _options.Nqn.Length > 0 ? _options.Nqn : Nqns.OfImage(map.Cluster!.Uuid, $"{spec}", volume),
             Serial = serial,
             AnyHost = true,
-            Namespaces = [new NamespaceInfo(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks)],
+            Namespaces = [volume],
         };
     }
 
@@ -279,7 +291,8 @@ internal sealed class NvmfService
     private RpcServer? Manage(NvmfCore first, Gateway gateway)
     {
         if (_options.RpcSocket.Length == 0) { return null; }
-        RpcServer rpc = new(first.Streams, new NvmfRpc(_session, gateway, first.Volumes.Links));
+        NvmfRpc methods = new(_session, gateway, first.Volumes.Links) { NeedsProof = _options.NeedsProof };
+        RpcServer rpc = new(first.Streams, methods);
         Errno error = rpc.Listen(_options.RpcSocket);
         return error == Errno.None ? rpc
             : throw OperatorException.FromErrno(error, $"cannot listen on {_options.RpcSocket}");
