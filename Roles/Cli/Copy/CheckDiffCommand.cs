@@ -15,13 +15,14 @@ internal static class CheckDiffCommand
         Argument<string> file = ImportDiffCommand.FileOrFolder();
         ManualCommand check = new("check-diff", "Check a diff, or the chain in a folder, for damage. Needs no cluster.",
             "fastblock image check-diff tuesday.diff", "fastblock image check-diff /backup/vm1 --to tuesday");
-        return check.With([file], ImportDiffCommand.To).Does(parsed =>
+        return check.With([file], ImportDiffCommand.To, CopyOptions.TrustBase).Does(parsed =>
         {
             string path = parsed.GetRequiredValue(file);
             if (ImportDiffCommand.IsFolder(parsed, path))
             {
                 using DiffFolder folder = new(path);
-                DiffChain chain = folder.FindChain(parsed.GetValue(ImportDiffCommand.To));
+                DiffChain chain =
+                    folder.FindChain(parsed.GetValue(ImportDiffCommand.To), parsed.GetValue(CopyOptions.TrustBase));
                 chain.Check();
                 return Print(parsed, path, chain.Header, chain.Count, chain.Unchecked);
             }

@@ -46,14 +46,16 @@ internal sealed class DiffOrigins(CopyRun run)
             $"snapshot '{target.Spec}@{name}' was not taken");
     }
 
-    /// <summary>Judges the snapshot that has the name at which a diff begins. Warns if it cannot tell.</summary>
+    /// <summary>Judges the snapshot that has the name at which a diff begins.</summary>
+    /// <param name="wanted">Unknown if the diff has no ids.</param>
     /// <returns>Null, or the refusal of the diff.</returns>
     public async ReactorTask<OperatorException?> JudgeAsync(TargetImage target, SnapshotStatus found, string file,
         SnapshotOrigin wanted)
     {
         SnapshotOrigin own = Of(target.Id, found);
-        if (!wanted.IsKnown || wanted == own) { return null; }
         string name = $"'{target.Spec}@{found.Record.Name}'";
+        if (!wanted.IsKnown) { return UnlessTrusted(file, name, "the diff has no id of its base"); }
+        if (wanted == own) { return null; }
         OperatorException wrong = new(ExitCode.WrongState, $"{file} does not begin at {name}, but at "
             + (wanted.HasImageOf(own) ? "another snapshot" : "another image's snapshot")
             + " of that name, and would give a disk that never existed: import a full backup into a new image");
@@ -62,10 +64,12 @@ internal sealed class DiffOrigins(CopyRun run)
             return await AreSameAsync(original, await target.OpenAsync(found), wrong) ? null : wrong;
         }
         if (ImportedAs(found).IsKnown || wanted.HasImageOf(own)) { return wrong; }
-        Console.Error.WriteLine($"fastblock: only the name shows that {file} begins at {name}, since no diff with a "
-            + "seal has made that snapshot: check the result");
-        return null;
+        return UnlessTrusted(file, name, "no sealed diff has made that snapshot, and the real base cannot be read");
     }
+
+    private OperatorException? UnlessTrusted(string file, string snapshot, string why) =>
+        run.Parsed.GetValue(CopyOptions.TrustBase) ? null
+            : DiffSeal.Unproven($"only the name shows that {file} begins at {snapshot}, since {why}");
 
     /// <returns>Null unless the snapshot is in this cluster, and this command can read it.</returns>
     private async ReactorTask<CopyImage?> TryOpenAsync(TargetImage target, SnapshotOrigin origin)

@@ -37,6 +37,10 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
     private SnapshotStatus? _base;
 
     private DiffChain? Chain => diff as DiffChain;
+
+    /// <summary>True while a pipe may still bring a seal.</summary>
+    private bool AwaitsSeal => diff is DiffReader { File.IsPipe: true, Seal: null };
+
     private string Prefix => $"{_base?.Record.Id ?? 0} ";
     private string Rollback => $"'fastblock snap rollback {spec}@{from}'";
 
@@ -49,9 +53,9 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
             "fastblock image import-diff full.diff vol/restored",
             "fastblock image import-diff tuesday.diff vol/restored",
             "fastblock image import-diff /backup/vm1 vol/restored --to tuesday");
-        return import.With([file, image], To, CopyOptions.Encrypt, CopyOptions.Plain, CopyOptions.DataKeyFile,
-            CopyOptions.WithoutRoom, CommonOptions.ImageKey, SpreadOption.Option, CopyOptions.Rate,
-            CopyOptions.NoProgress).Does(parsed =>
+        return import.With([file, image], To, CopyOptions.TrustBase, CopyOptions.Encrypt, CopyOptions.Plain,
+            CopyOptions.DataKeyFile, CopyOptions.WithoutRoom, CommonOptions.ImageKey, SpreadOption.Option,
+            CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, CopyOptions.DataKeyFile);
@@ -59,7 +63,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
             if (IsFolder(parsed, path))
             {
                 using DiffFolder folder = new(path);
-                DiffChain chain = folder.FindChain(parsed.GetValue(To));
+                DiffChain chain = folder.FindChain(parsed.GetValue(To), parsed.GetValue(CopyOptions.TrustBase));
                 return Run(parsed, chain.Newest, chain, path, spec);
             }
             using InputFile input = SourceFile.Open(parsed, path);
@@ -110,7 +114,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
         if (!await HasEndAsync(target))
         {
             if (to is not null) { await target.TakeSnapshotAsync(to, checkOnly: true); }
-            bool isJudged = diff.Seal is not null;
+            bool isJudged = !AwaitsSeal;
             await BeginAsync(target, mark, isNew);
             done = target.Mark!.DoneBytes;
             await source.ResumeAsync(done);
@@ -140,10 +144,10 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
     }
 
     private async ReactorTask<OperatorException?> JudgeBaseAsync(TargetImage target) =>
-        _base is null || diff.Seal is null ? null
-            : await new DiffOrigins(run).JudgeAsync(target, _base, name, diff.Seal.From);
+        _base is null ? null : await new DiffOrigins(run).JudgeAsync(target, _base, name, diff.Seal?.From ?? default);
 
-    /// <summary>A pipe shows its seal after its data. A diff for another base is undone then.</summary>
+    /// <summary>A pipe shows its seal after its data. A diff for another base, or for an unproven one, is undone
+    /// then.</summary>
     private async ReactorTask JudgeLateAsync(TargetImage target)
     {
         RequireKey();
@@ -259,7 +263,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
             throw new OperatorException(ExitCode.WrongState, $"{name} would make the clone '{spec}' smaller "
                 + $"than its parent: first 'fastblock image flatten {spec}'");
         }
-        if (await JudgeBaseAsync(target) is { } wrong) { throw wrong; }
+        if (!AwaitsSeal && await JudgeBaseAsync(target) is { } wrong) { throw wrong; }
         if (target.Mark is null)
         {
             await target.RequireSameAsync(_base, new OperatorException(ExitCode.WrongState, _base is null

@@ -21,8 +21,9 @@ internal static class MergeDiffCommand
             merged = CopyOptions.Named("FILE", "The result, or - for stdout.");
         ManualCommand merge = new("merge-diff", "Join two diffs into one. Needs no cluster.",
             "fastblock image merge-diff full.diff tuesday.diff full-tuesday.diff");
-        return merge.With([first, second, merged], CopyOptions.Force, CopyOptions.NoProgress).Does(parsed => Run(parsed,
-            parsed.GetRequiredValue(first), parsed.GetRequiredValue(second), parsed.GetRequiredValue(merged)));
+        return merge.With([first, second, merged], CopyOptions.TrustBase, CopyOptions.Force, CopyOptions.NoProgress)
+            .Does(parsed => Run(parsed, parsed.GetRequiredValue(first), parsed.GetRequiredValue(second),
+                parsed.GetRequiredValue(merged)));
     }
 
     private static ExitCode Run(ParseResult parsed, string firstPath, string secondPath, string path)
@@ -31,12 +32,14 @@ internal static class MergeDiffCommand
         CopyResult.RequirePrintable(parsed, path);
         using InputFile first = InputFile.Open(firstPath), second = InputFile.Open(secondPath);
         using OutputFile file = OutputFile.Open(path, parsed.GetValue(CopyOptions.Force));
-        CopyResult result = Merge(first, second, file, new BootClock(), ProgressLine.IsWanted(parsed));
+        CopyResult result = Merge(first, second, file, new BootClock(), ProgressLine.IsWanted(parsed),
+            parsed.GetValue(CopyOptions.TrustBase));
         return (result with { Target = path })
             .Print(parsed.GetValue(CommonOptions.Json), $"and '{second.Name}' merged into");
     }
 
-    internal static CopyResult Merge(InputFile first, InputFile second, OutputFile file, IClock clock, bool shows)
+    internal static CopyResult Merge(InputFile first, InputFile second, OutputFile file, IClock clock, bool shows,
+        bool trustsBase)
     {
         DiffMerger merger = new(first, second);
         DiffWriter writer = new(file, merger.Header);
@@ -56,7 +59,7 @@ internal static class MergeDiffCommand
         }
         first.RequireUnchanged();
         second.RequireUnchanged();
-        writer.Seal = merger.JoinSeals();
+        writer.Seal = merger.JoinSeals(trustsBase);
         writer.End();
         file.Complete();
         foreach (string name in merger.ListUnchecked())

@@ -46,7 +46,10 @@ internal static class DiffScripts
         fastblock image import-diff backup/vm1 vol/vm1-restored --to "$last"
         """;
 
+    /// <param name="options">For the commands that join diffs, each after a space.</param>
     /// <returns>The scripts that back up, merge and restore vol/IMAGE.</returns>
-    public static string[] For(string image) => Array.ConvertAll([Nightly, Merge, Restore],
-        script => script.Replace("vm1", image, StringComparison.Ordinal) + "\n");
+    public static string[] For(string image, string options = "") => Array.ConvertAll([Nightly, Merge, Restore],
+        script => script.Replace("vm1", image, StringComparison.Ordinal)
+            .Replace("merge-diff", $"merge-diff{options}", StringComparison.Ordinal)
+            .Replace("import-diff", $"import-diff{options}", StringComparison.Ordinal) + "\n");
 }

@@ -40,7 +40,7 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
             fastblock image merge-diff 2.diff 3.diff - | fastblock image merge-diff - 4.diff ours.diff
             fastblock image import-diff ours.diff vol/ours
             rbd -c /dev/null merge-diff 2.diff 3.diff 23.diff
-            rbd -c /dev/null merge-diff 23.diff 4.diff - | fastblock image import-diff - vol/theirs
+            rbd -c /dev/null merge-diff 23.diff 4.diff - | fastblock image import-diff - vol/theirs --trust-base
             rbd -c /dev/null merge-diff 1.diff ours.diff - | fastblock image import-diff - vol/whole
             """);
         foreach (string copy in (string[])["ours", "theirs", "jump", "whole"]) { rig.Same($"vol/{copy}@4", "a4.raw"); }
@@ -179,20 +179,23 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
     [Needs("qemu-img")]
     public void Scripts_of_operators_heed_the_checksums_in_a_folder_without_seals()
     {
-        string[] scripts = DiffScripts.For("aged");
+        string[] scripts = DiffScripts.For("aged", " --trust-base");
         Import("aged", Mib, (0, Mib));
         rig.Run("""
             d=backup/aged; mkdir -p $d; fastblock snap create vol/aged@2
-            fastblock image export-diff vol/aged@1 $d/1.diff --no-seal
-            fastblock image export-diff --from-snap 1 vol/aged@2 $d/2.diff --no-seal
+            fastblock image export-diff vol/aged@1 $d/1.diff
+            fastblock image export-diff --from-snap 1 vol/aged@2 $d/2.diff
+            truncate -s -92 $d/*.diff # the seals
             for diff in $d/*.diff; do sha256sum < $diff > $diff.sum; done
             cp $d/1.diff sound; printf x | dd of=$d/1.diff bs=1 seek=9999 conv=notrunc
             """);
-        const string Check = "fastblock image check-diff backup/aged";
+        const string Check = "fastblock image check-diff --trust-base backup/aged";
+        rig.Try(DiffScripts.For("aged")[2]).Refused(5, "--trust-base");
         Assert.All([scripts[1], scripts[2], Check, $"{Check}/1.diff"],
             script => rig.Try(script).Refused(1, "is not in 1.diff.sum"));
         Assert.Contains("sound has no checksum",
-            rig.Try("fastblock image merge-diff sound backup/aged/2.diff unsure").Ok().Error, StringComparison.Ordinal);
+            rig.Try("fastblock image merge-diff sound backup/aged/2.diff unsure --trust-base").Ok().Error,
+            StringComparison.Ordinal);
         Assert.Equal("", rig.Try($"mv sound backup/aged/1.diff\n{scripts[1]}{scripts[2]}").Ok().Error);
         rig.Same("vol/aged-restored@2", "aged.raw");
         rig.Try($"touch backup/aged/3.diff.sum\n{scripts[2]}").Refused(3, "no diff in");

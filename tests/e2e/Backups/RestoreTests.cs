@@ -1,4 +1,3 @@
-using System;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -17,7 +16,7 @@ public sealed class RestoreTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Run("""
             fastblock image import a.raw vol/a; fastblock snap create vol/a@mon; cp a.raw b.raw
             fastblock image export-diff vol/a@mon - | fastblock image import-diff - vol/copy
-            fastblock image export-diff vol/a@mon - --no-seal | fastblock image import-diff - vol/bare
+            fastblock image export-diff vol/a@mon - | head -c -92 | fastblock image import-diff - vol/bare
             """);
         rig.Change("vol/a", "a.raw", "write -zu 0 64K");
         rig.Run("fastblock snap rm vol/a@mon; fastblock snap create vol/a@mon");
@@ -30,9 +29,15 @@ public sealed class RestoreTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("cat tue.diff | fastblock image import-diff - vol/copy").Refused(5, "never existed");
         rig.Same("vol/copy", "b.raw");
 
-        // A known limit: there is no label, and nothing to compare with.
-        Assert.Contains("only the name", rig.Try("fastblock image import-diff tue.diff vol/bare").Ok().Error,
-            StringComparison.Ordinal);
+        // There is no label, and nothing to compare with. A diff without its seal has no ids at all.
+        rig.Run("head -c -92 tue.diff > bare.diff");
+        rig.Try("fastblock image import-diff tue.diff vol/bare").Refused(5, "--trust-base");
+        rig.Try("fastblock image import-diff bare.diff vol/copy").Refused(5, "--trust-base");
+        rig.Try("cat bare.diff | fastblock image import-diff - vol/copy").Refused(5, "--trust-base");
+        rig.Try("fastblock image import-diff tue.diff vol/copy --trust-base").Refused(5, "never existed");
+        rig.Same("vol/bare", "b.raw");
+        rig.Same("vol/copy", "b.raw");
+        rig.Run("fastblock image import-diff tue.diff vol/bare --trust-base");
 
         rig.Run("fastblock image export-diff vol/a@tue - | fastblock image import-diff - vol/away");
         rig.Change("vol/away", "a.raw", "write 3M 4K");

@@ -107,7 +107,7 @@ public sealed class DiffTests : IDisposable
     private CopyResult Merge(InputFile first, InputFile second, IClock clock)
     {
         using OutputFile file = OutputFile.Open(_bench.PathOf("merged"), replaces: true);
-        return MergeDiffCommand.Merge(first, second, file, clock, shows: false);
+        return MergeDiffCommand.Merge(first, second, file, clock, shows: false, trustsBase: true);
     }
 
     /// <summary>Jumps by a minute at each look, and ends the work after some.</summary>

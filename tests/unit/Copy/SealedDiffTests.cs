@@ -59,8 +59,8 @@ public sealed class SealedDiffTests : IDisposable
         _disk = new byte[512]; // the result needs almost none of the first one's data
         byte[] second = Write("x", "b>c", Seal(2, 3));
         Assert.Equal(Seal(1, 3), Merge(first, second));
-        Assert.Equal(Seal(1, 3) with { From = default }, Merge(Write("x", "a>b", null), second));
-        FormatBench.Refused("same name", () => Merge(first, Write("x", "b>c", Seal(4, 5))));
+        Assert.Equal(Seal(1, 3) with { From = default }, Merge(Write("x", "a>b", null), second, trustsBase: true));
+        FormatBench.Refused("same name", () => Merge(first, Write("x", "b>c", Seal(4, 5)), trustsBase: true));
         FormatBench.Refused("two images", () => Merge(first, Write("x", "b>c", Seal(2, 3, image: 8))));
         FormatBench.Refused("same key", () => Merge(first, Write("x", "b>c", Seal(2, 3) with { KeyCheck = 1 })));
         first[first.Length / 2] ^= 1;
@@ -84,7 +84,7 @@ public sealed class SealedDiffTests : IDisposable
     public void A_folder_without_one_clear_chain_is_refused_and_earlier_nights_stay_within_reach()
     {
         FormatBench.Refused("has no file", () => Restore(null));
-        Write("1", ">a", null);
+        Write("1", ">a", Seal(0, 1));
         Write("2", "a>b", Seal(1, 2));
         byte[] b = [.. _disk];
         Write("4", "c>d", Seal(3, 4));
@@ -101,6 +101,22 @@ public sealed class SealedDiffTests : IDisposable
         Write("5", ">d", Seal(0, 4, image: 8));
         FormatBench.Refused("may be the last", () => Restore(null));
         FormatBench.Refused("may be the last", () => Restore("d"));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void Diffs_that_only_a_name_links_are_merged_and_chained_only_on_trust(bool sealsFirst, bool sealsSecond)
+    {
+        byte[] first = Write("1", ">a", sealsFirst ? Seal(0, 1) : null);
+        byte[] second = Write("2", "a>b", sealsSecond ? Seal(1, 2) : null);
+        FormatBench.Refused("--trust-base", () => Merge(first, second));
+        Assert.False(File.Exists(_bench.PathOf("merged")));
+        FormatBench.Refused("--trust-base", () => Restore(null));
+        FormatBench.Same(_disk, Restore(null, trustsBases: true));
+        Merge(first, second, trustsBase: true);
+        FormatBench.Same(_disk, _bench.Read("diff", File.ReadAllBytes(_bench.PathOf("merged")), []));
     }
 
     public void Dispose()
@@ -125,21 +141,21 @@ public sealed class SealedDiffTests : IDisposable
         return File.ReadAllBytes(path);
     }
 
-    private DiffSeal? Merge(byte[] one, byte[] other)
+    private DiffSeal? Merge(byte[] one, byte[] other, bool trustsBase = false)
     {
         using InputFile first = _bench.Input(one), second = _bench.Input(other, asPipe: true);
         using OutputFile file = OutputFile.Open(_bench.PathOf("merged"), replaces: true);
-        MergeDiffCommand.Merge(first, second, file, new BootClock(), shows: false);
+        MergeDiffCommand.Merge(first, second, file, new BootClock(), shows: false, trustsBase);
         using InputFile merged = InputFile.Open(_bench.PathOf("merged"));
         DiffReader reader = new(merged);
         reader.Begin(0);
         return reader.Seal;
     }
 
-    private byte[] Restore(string? to, long from = 0)
+    private byte[] Restore(string? to, long from = 0, bool trustsBases = false)
     {
         using DiffFolder folder = new(_bench.PathOf(""));
-        DiffChain chain = folder.FindChain(to);
+        DiffChain chain = folder.FindChain(to, trustsBases);
         chain.Begin(from);
         byte[] disk = new byte[chain.SizeBytes];
         CopyBatch batch = new();

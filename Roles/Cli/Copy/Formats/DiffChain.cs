@@ -41,6 +41,15 @@ internal sealed class DiffChain(List<DiffReader> diffs) : IDiffReader
         }
     }
 
+    /// <summary>Throws unless ids prove that each diff begins where the one before it ends.</summary>
+    public void RequireProvenBases()
+    {
+        foreach ((DiffReader later, DiffReader earlier) in diffs.Zip(diffs.Skip(1)))
+        {
+            DiffSeal.RequireMeeting(earlier.Seal, later.Seal, earlier.File.Name, later.File.Name);
+        }
+    }
+
     public long Begin(long from)
     {
         Check();

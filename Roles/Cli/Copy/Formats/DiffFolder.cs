@@ -20,7 +20,8 @@ internal sealed class DiffFolder(string path) : IDisposable
     private OperatorException? _damage;
 
     /// <param name="to">The snapshot at which the chain ends; null = the only one at which no diff begins.</param>
-    public DiffChain FindChain(string? to)
+    /// <param name="trustsBases">True to link diffs by names where ids are missing.</param>
+    public DiffChain FindChain(string? to, bool trustsBases)
     {
         foreach (string name in ListNames()) { Add(name); }
         if (to is null && _damage is not null) { throw _damage; } // that file may be the newest
@@ -36,9 +37,10 @@ internal sealed class DiffFolder(string path) : IDisposable
             // A lost diff leaves two ends. The walk from the later one names the gap.
             foreach (DiffReader end in ends.Take(2)) { _ = ChainTo(end); }
         }
-        List<DiffReader> chain = ChainTo(OneOf(ends, to is null ? "the last: give --to, or" : "the last:"));
+        DiffChain chain = new(ChainTo(OneOf(ends, to is null ? "the last: give --to, or" : "the last:")));
+        if (!trustsBases) { chain.RequireProvenBases(); }
         if (_damage is not null) { Console.Error.WriteLine($"fastblock: outside of this chain, {_damage.Message}"); }
-        return new DiffChain(chain);
+        return chain;
     }
 
     public void Dispose() => _files.ForEach(file => file.Dispose());

@@ -61,10 +61,17 @@ internal sealed class DiffMerger
     }
 
     /// <summary>Returns the seal of the result, after the last step. Throws if the two seals do not fit.</summary>
-    public DiffSeal? JoinSeals() => DiffSeal.WhyApart(_first.Seal, _second.Seal) is not { } why
-        ? DiffSeal.Join(_first.Seal, _second.Seal)
-        : throw new OperatorException(ExitCode.WrongState,
-            $"the diffs {_firstFile.Name} and {_secondFile.Name} do not follow each other: {why}");
+    /// <param name="trustsBase">True to go by the names where ids are missing.</param>
+    public DiffSeal? JoinSeals(bool trustsBase)
+    {
+        if (DiffSeal.WhyApart(_first.Seal, _second.Seal) is { } why)
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"the diffs {_firstFile.Name} and {_secondFile.Name} do not follow each other: {why}");
+        }
+        if (!trustsBase) { DiffSeal.RequireMeeting(_first.Seal, _second.Seal, _firstFile.Name, _secondFile.Name); }
+        return DiffSeal.Join(_first.Seal, _second.Seal);
+    }
 
     /// <summary>Names the diffs without a checksum, after the last step.</summary>
     public IEnumerable<string> ListUnchecked()

@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
@@ -30,6 +31,17 @@ internal sealed record DiffSeal(SnapshotOrigin From, SnapshotOrigin To, ulong Ke
         : first.To.Contradicts(second.From)
             ? first.To.HasImageOf(second.From) ? "they mean two snapshots of the same name" : "they are of two images"
         : first.KeyCheck != second.KeyCheck ? "they are not encrypted with the same key" : null;
+
+    /// <summary>Refuses two diffs whose names of snapshots fit, unless their ids do, too.</summary>
+    public static void RequireMeeting(DiffSeal? first, DiffSeal? second, string firstName, string secondName)
+    {
+        if (Meet(first, second)) { return; }
+        throw Unproven($"only a snapshot's name shows that {secondName} follows {firstName}, since one has no ids");
+    }
+
+    /// <summary>Returns the refusal of a base that may be another snapshot of the same name.</summary>
+    public static OperatorException Unproven(string why) => new(ExitCode.WrongState,
+        $"{why}: if you are sure that the name has meant no other snapshot, give --trust-base");
 
     public byte[] ToBytes() => [.. Banner, .. From.ToBytes(), .. To.ToBytes(), .. BitConverter.GetBytes(KeyCheck)];
 }

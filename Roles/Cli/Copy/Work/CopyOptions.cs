@@ -49,6 +49,12 @@ internal static class CopyOptions
         HelpName = "SNAP",
     };
 
+    public static readonly Option<bool> TrustBase = new("--trust-base")
+    {
+        Description = "Accept a base for which only its name vouches, as with diffs of rbd. A wrong one gives a "
+            + "corrupt disk.",
+    };
+
     public static readonly Option<bool> Plain = new("--plain")
     {
         Description = "For an encrypted image: the file or the copy is plain text.",
