@@ -550,7 +550,7 @@ class Trial(Installation):
         self.run_helm("install", "fastblock", chart, "--create-namespace", "--set=network=198.51.100.0/24",
                       f"--set=image={IMAGE}:1,registry=rig.test,kubeletDir=/run/unused,storage.n1={{file:2G}}")
         self.await_ready(["n1"])
-        self.sh("n1", "fastblock image import /usr/bin/bash kube/bash --format raw")
+        self.sh("n1", "head -c 512K /usr/bin/bash | fastblock image import - kube/bash --format raw")
         sums, cluster = self.checksums("n1"), self.cli("n1", "status")["cluster"]
         self.run_helm("upgrade", "fastblock", chart, "--reuse-values",
                       f"--set=image={IMAGE}:2,storage.n2={{/dev/sdb}},storage.n3={{/dev/sdb}}")

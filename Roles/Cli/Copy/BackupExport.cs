@@ -38,16 +38,14 @@ internal sealed class BackupExport(ParseResult parsed, BackupReading reading, Ou
     private async ReactorTask<ExitCode> RunAsync(ImageSpec spec, string format)
     {
         SavedImage saved = reading.Saved;
-        bool isCiphertext = ExportCommands.KeepsCiphertext(parsed, spec, saved.Record.Cipher != 0);
-        ImagePort port = PortOf(
-            await reading.OpenAsync((long)CommonOptions.TimeoutOf(parsed).TotalNanoseconds, isCiphertext));
+        ExportCommands.RequirePlain(parsed, spec, saved.Record.Cipher != 0, "use 'backup restore'");
+        ImagePort port = PortOf(await reading.OpenAsync((long)CommonOptions.TimeoutOf(parsed).TotalNanoseconds));
         DiskWriter writer = ExportCommands.WriterOf(format, file, saved.SizeBytes);
         if (writer is Qcow2Writer stream && !file.IsDraft)
         {
             await new ImageSource(port, null).WalkAsync(stream.Reserve);
         }
-        string version = $"{format} {(isCiphertext ? "ciphertext" : "plain")} "
-            + $"{CatalogEntries.FileOf(reading.Backup.Entry)} {saved.Record.Member}";
+        string version = $"{format} plain {CatalogEntries.FileOf(reading.Backup.Entry)} {saved.Record.Member}";
         long from = 0;
         await BlockAsync(() => from = file.Resume(version, writer.State));
         if (from == 0) { await BlockAsync(writer.Begin); }

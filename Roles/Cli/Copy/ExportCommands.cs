@@ -3,7 +3,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Cli.Copy.Formats;
 using Fastblock.Roles.Cli.Copy.Work;
-using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Restores;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -14,11 +13,6 @@ namespace Fastblock.Roles.Cli.Copy;
 /// <summary><c>fastblock image export</c>, and the steps that <c>image export-diff</c> shares.</summary>
 internal static class ExportCommands
 {
-    public static readonly Option<bool> Ciphertext = new("--ciphertext")
-    {
-        Description = "For an encrypted image: the file is its ciphertext. No key is needed until the import.",
-    };
-
     public static Command CreateExport()
     {
         ManualCommand command = new("export", "Write a snapshot, an image or a backup as a raw or qcow2 disk.",
@@ -27,13 +21,12 @@ internal static class ExportCommands
             "fastblock image export vol/vm1@latest vm1.qcow2 --repo ./safe.repo");
         Argument<string> image = CopyOptions.Source(), file = CopyOptions.Named("FILE", "A file, or - for stdout.");
         return command.With([image, file], CopyOptions.Format, CopyOptions.Force,
-            CopyOptions.Plain, Ciphertext, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress,
+            CopyOptions.Plain, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress,
             RepoArguments.Repo, RepoArguments.Series, BackupExport.SkipDamaged).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             string path = parsed.GetRequiredValue(file);
             string format = parsed.GetValue(CopyOptions.Format) ?? DiskFormats.OfExport(path);
-            CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, Ciphertext);
             CopyResult.RequirePrintable(parsed, path);
             bool isBackup = RepoArguments.IsGiven(parsed, BackupExport.SkipDamaged);
             using OutputFile output = OutputFile.Open(path, parsed.GetValue(CopyOptions.Force));
@@ -46,12 +39,12 @@ internal static class ExportCommands
         string format)
     {
         ImageInfo info = await run.FindAsync(spec);
-        IImageKeys? keys = KeysFor(run, spec, info);
-        SourceImage source = await SourceImage.OpenAsync(run, spec, info, keys);
+        RequirePlain(run.Parsed, spec, info.Encryption is not null, "use 'image export-diff --ciphertext'");
+        SourceImage source = await SourceImage.OpenAsync(run, spec, info, run.Keys);
         await source.RequireStillAsync();
         DiskWriter writer = WriterOf(format, file, source.SizeBytes);
         if (writer is Qcow2Writer stream && !file.IsDraft) { await source.Extents(0).WalkAsync(stream.Reserve); }
-        string version = $"{format}  {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";
+        string version = $"{format}  {spec} plain {source.Version}";
         return await WriteAsync(run, spec, source, writer, file, path, version);
     }
 
@@ -78,20 +71,12 @@ internal static class ExportCommands
         return new CopyResult($"{spec}", path, source.SizeBytes, bytes, from).Print(run.Json, "exported to");
     }
 
-    /// <returns>Null for ciphertext.</returns>
-    public static IImageKeys? KeysFor(CopyRun run, ImageSpec spec, ImageInfo info) =>
-        KeepsCiphertext(run.Parsed, spec, info.Encryption is not null) ? null : run.Keys;
-
     /// <summary>Lets plain text leave an encrypted image only if the command line says so.</summary>
-    public static bool KeepsCiphertext(ParseResult parsed, ImageSpec spec, bool isEncrypted)
+    /// <param name="otherWay">The way to keep the data encrypted.</param>
+    public static void RequirePlain(ParseResult parsed, ImageSpec spec, bool isEncrypted, string otherWay)
     {
-        if (parsed.GetValue(Ciphertext))
-        {
-            return isEncrypted ? true : throw new OperatorException(ExitCode.Usage,
-                $"image '{spec.Live}' is not encrypted, so the file would be plain text: leave --ciphertext out");
-        }
-        return !isEncrypted || parsed.GetValue(CopyOptions.Plain) ? false
-            : throw new OperatorException(ExitCode.Usage,
-                $"image '{spec.Live}' is encrypted: give --ciphertext, or --plain for a file that anybody can read");
+        if (!isEncrypted || parsed.GetValue(CopyOptions.Plain)) { return; }
+        throw new OperatorException(ExitCode.Usage,
+            $"image '{spec.Live}' is encrypted: {otherWay}, or give --plain for a file that anybody can read");
     }
 }

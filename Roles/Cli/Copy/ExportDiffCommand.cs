@@ -14,9 +14,9 @@ namespace Fastblock.Roles.Cli.Copy;
 /// <summary><c>fastblock image export-diff</c>.</summary>
 internal static class ExportDiffCommand
 {
-    private static readonly Option<bool> NoSeal = new("--no-seal")
+    private static readonly Option<bool> Ciphertext = new("--ciphertext")
     {
-        Description = "Leave out the ids and the checksum, for a program that refuses bytes behind the last record.",
+        Description = "For an encrypted image: the file is its ciphertext. No key is needed until the import.",
     };
 
     private static readonly Option<string?> After = new("--after")
@@ -32,12 +32,12 @@ internal static class ExportDiffCommand
             "Write the changes between two snapshots, in the format of 'rbd export-diff'.",
             "fastblock image export-diff vol/vm1@monday full.diff",
             "fastblock image export-diff --from-snap monday vol/vm1@tuesday tuesday.diff");
-        return export.With([image, file], CopyOptions.FromSnap, After, CopyOptions.Force, NoSeal, CopyOptions.Plain,
-            ExportCommands.Ciphertext, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        return export.With([image, file], CopyOptions.FromSnap, After, CopyOptions.Force, CopyOptions.Plain,
+            Ciphertext, CommonOptions.ImageKey, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(image));
             string path = parsed.GetRequiredValue(file);
-            CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, ExportCommands.Ciphertext);
+            CopyOptions.RefuseBoth(parsed, CopyOptions.Plain, Ciphertext);
             CopyResult.RequirePrintable(parsed, path);
             if (parsed.GetValue(After) is { } last && FileStamp.Of(last) is { Inode: > 0 } stamp
                 && stamp == FileStamp.Of(path))
@@ -53,17 +53,30 @@ internal static class ExportDiffCommand
     {
         string? fromSnap = CopyOptions.FromSnapOf(run.Parsed);
         ImageInfo info = await run.FindAsync(spec);
-        IImageKeys? keys = ExportCommands.KeysFor(run, spec, info);
+        IImageKeys? keys = KeysFor(run, spec, info);
         SourceImage source = await SourceImage.OpenAsync(run, spec, info, keys, fromSnap);
         await source.RequireStillAsync();
         DiffWriter writer = new(file, new DiffHeader(fromSnap ?? "", spec.Snapshot ?? "", source.SizeBytes));
         DiffOrigins origins = new(run);
         DiffSeal seal = new(origins.Of(info.Id, source.Since), origins.EndOf(info.Id, source),
             keys is null ? info.Encryption!.Check : 0);
-        if (!run.Parsed.GetValue(NoSeal)) { writer.Seal = seal; }
+        writer.Seal = seal;
         if (run.Parsed.GetValue(After) is { } last) { await run.BlockAsync(() => RequireAfter(last, fromSnap, seal)); }
         string version = $"diff {fromSnap} {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";
         return await ExportCommands.WriteAsync(run, spec, source, writer, file, path, version);
+    }
+
+    /// <returns>Null for ciphertext.</returns>
+    private static IImageKeys? KeysFor(CopyRun run, ImageSpec spec, ImageInfo info)
+    {
+        bool isEncrypted = info.Encryption is not null;
+        if (!run.Parsed.GetValue(Ciphertext))
+        {
+            ExportCommands.RequirePlain(run.Parsed, spec, isEncrypted, "give --ciphertext");
+            return run.Keys;
+        }
+        return isEncrypted ? null : throw new OperatorException(ExitCode.Usage,
+            $"image '{spec.Live}' is not encrypted, so the file would be plain text: leave --ciphertext out");
     }
 
     private static void RequireAfter(string path, string? fromSnap, DiffSeal seal)

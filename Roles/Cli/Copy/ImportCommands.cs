@@ -29,7 +29,8 @@ internal static class ImportCommands
         Argument<string> file = CopyOptions.Named("FILE", "A file, a block device, or - for stdin."), image = Target();
         Option<string?> size = new("--size")
         {
-            Description = "Size that the disk must have. Only this shows that a raw stream was cut off.",
+            Description = "Size that the disk must have. It shows that a raw stream was cut off, and admits a raw "
+                + "disk that only looks truncated.",
             HelpName = "SIZE",
         };
         ManualCommand import = new("import", "Make an image from a disk: raw, qcow2, VMDK, OVA, VHD, VHDX or VDI.",
@@ -88,7 +89,6 @@ internal static class ImportCommands
         }, target.SaveAsync);
         await target.ResizeAsync(source.SizeBytes);
         await target.MarkAsync(null);
-        if (source.Doubt() is { } doubt) { Console.Error.WriteLine($"fastblock: {doubt}"); }
         return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
     }
 

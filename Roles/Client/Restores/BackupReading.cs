@@ -55,9 +55,9 @@ internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config,
 
     /// <summary>Opens the image until the command ends; once.</summary>
     /// <param name="outageNanos">Time for which a read waits for a store that is away.</param>
-    public async ReactorTask<BackupImage> OpenAsync(long outageNanos, bool keepsCiphertext = false)
+    public async ReactorTask<BackupImage> OpenAsync(long outageNanos)
     {
-        ImageCipher? cipher = !keepsCiphertext && await UnlockAsync() is { } key ? new ImageCipher(key) : null;
+        ImageCipher? cipher = await UnlockAsync() is { } key ? new ImageCipher(key) : null;
         return _image = new BackupImage($"{backup}", Saved, new(Reactor, log, outageNanos)) { Cipher = cipher };
     }
 

@@ -155,6 +155,17 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("fastblock image export vol/demo demo.raw").Refused(5, "snap create");
     }
 
+    [Needs("sfdisk")]
+    public void A_raw_disk_that_looks_truncated_comes_in_only_with_its_size()
+    {
+        rig.Run("truncate -s 8M t.raw; echo 2048,6M | sfdisk -q t.raw; truncate -s 4M t.raw");
+        rig.Try("fastblock image import t.raw vol/t").Refused(1, "give --size 4194304");
+        rig.Try("fastblock image info vol/t").Refused(3, "no image");
+        rig.Try("cat t.raw | fastblock image import - vol/t").Refused(1, "looks truncated");
+        rig.Try("fastblock image export vol/t t.out").Refused(5, "unfinished");
+        rig.Run("fastblock image import t.raw vol/t --size 4M; fastblock image export vol/t - | cmp - t.raw");
+    }
+
     [Needs("qemu-img")]
     public void Encrypted_images_give_plain_text_only_on_request()
     {
@@ -166,7 +177,8 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
             """);
         rig.Try("fastblock image export-diff vol/e@s e.diff --image-key e.key").Refused(2, "--ciphertext");
         rig.Try("fastblock image cp vol/e@s vol/e2 --image-key e.key").Refused(2, "--encrypt");
-        rig.Try("fastblock image export vol/demo e.diff --ciphertext").Refused(2, "not encrypted");
+        rig.Try("fastblock image export-diff vol/demo e.diff --ciphertext").Refused(2, "not encrypted");
+        rig.Try("fastblock image export vol/e@s e.out").Refused(2, "'image export-diff --ciphertext'");
 
         // A draft with plain text must not become a part of the ciphertext.
         rig.Kill("image export-diff vol/e@s e.diff --plain --image-key e.key", "e.diff");

@@ -89,15 +89,14 @@ public sealed class WithoutClusterTests : IDisposable
             serve $backup --repo $repo --image-key <(cat old.key)
             nbdcopy $uri - | cmp - $model
             stop
-            fastblock image export $backup out --repo $repo --ciphertext
-            test $(grep -c sector out) = 0
+            fastblock image export $backup - --repo $repo --plain --image-key old.key | cmp - $model
             """);
         _shell.Try("fastblock nbd vol/secret --socket s --repo sealed.repo --image-key old.key")
             .Refused(8, "does not open it");
     }
 
     [NeedsTheory("xz")]
-    [InlineData("image export vol/secret out --repo sealed.repo", 2, "give --ciphertext, or --plain")]
+    [InlineData("image export vol/secret out --repo sealed.repo", 2, "or give --plain")]
     [InlineData("image export vol/data out --repo sealed.repo --image-key new.key", 8, "is not encrypted")]
     [InlineData("image export vol/db out --repo sealed.repo", 2, "vol/data, vol/secret")]
     [InlineData("image export vol/gone out --repo sealed.repo", 3, "has no backup")]

@@ -145,11 +145,11 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Same("vol/e2 --plain --image-key e2.key", "e.raw");
         Assert.Equal(4, Json("image diff vol/e3 --image-key e1.key --offset 2M").GetArrayLength());
         rig.Try("fastblock image export vol/e2 e.out --plain --image-key e1.key").Refused(8, "vol/e2");
-        rig.Try("fastblock image export vol/e4 e.out --ciphertext").Refused(5, "'fastblock image flatten vol/e4'");
+        rig.Try("fastblock image export-diff vol/e4 e.out --ciphertext").Refused(5, "'fastblock image flatten vol/e4'");
         rig.Run("""
-            fastblock image flatten vol/e4 --image-key e1.key; fastblock image export vol/e4 e.out --ciphertext
+            fastblock image flatten vol/e4 --image-key e1.key; fastblock image export-diff vol/e4 e.out --ciphertext
             fastblock image key export vol/e4 e4.data --image-key e1.key
-            fastblock image import e.out vol/e5 --data-key e4.data
+            fastblock image import-diff e.out vol/e5 --data-key e4.data
             """);
         rig.Same("vol/e5", "e.raw");
     }

@@ -39,14 +39,14 @@ public sealed class ForeignDiskTests : IDisposable
             RequireWholeOrError($"d.{ending}", $"raw.{ending}");
             RequireWholeOrError($"d.qcow2.{ending}", "qcow2");
             byte[] file = BytesOf($"d.{ending}");
-            FormatBench.Same(file, _bench.Read("raw", file, [])[..file.Length]);
+            FormatBench.Same(file, _bench.ReadRaw(file, DiskSize.InSectors(file.Length))[..file.Length]);
             FormatBench.Same([.. _disk, .. _disk], Read($"raw.{ending}", [.. file, .. file]));
             FormatBench.Refused("damaged", () => Read($"raw.{ending}", [.. file, 7, .. file[1..]]));
             file[file.Length / 2] ^= 1;
             FormatBench.Refused("damaged", () => Read($"raw.{ending}", file));
         }
         FormatBench.Same(_disk, Read("P.IMG.ZST"));
-        FormatBench.Same([1, 2, 3, .. new byte[509]], Read("odd.gz"));
+        Refused("odd.gz", "ends within a sector");
         Refused("twice.gz", "packed twice");
         Refused("plain.gz", "is not packed");
     }
@@ -183,7 +183,7 @@ public sealed class ForeignDiskTests : IDisposable
     {
         File.WriteAllBytes(_bench.PathOf("x.raw"), Encoding.Latin1.GetBytes(contents));
         Refused("x.raw", $"looks like {kind}");
-        FormatBench.Same(BytesOf("x.raw"), Read("raw", BytesOf("x.raw"))[..contents.Length]);
+        FormatBench.Same(BytesOf("x.raw"), _bench.ReadRaw(BytesOf("x.raw"), statedBytes: 512)[..contents.Length]);
         File.WriteAllBytes(_bench.PathOf("export.raw"), Encoding.Latin1.GetBytes(contents.PadRight(4096)));
         using InputFile export = InputFile.Open(_bench.PathOf("export.raw"));
         Assert.Equal(4096, DiskFormats.Open(export, format: null).SizeBytes);

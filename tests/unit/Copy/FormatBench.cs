@@ -87,6 +87,35 @@ internal sealed class FormatBench : IDisposable
         return Read(reader, disk, from);
     }
 
+    /// <param name="statedBytes">As from --size; 0 = none.</param>
+    public byte[] ReadRaw(byte[] bytes, long statedBytes, bool asPipe = false)
+    {
+        using InputFile file = Input(bytes, asPipe);
+        return Read(DiskFormats.Open(file, "raw", statedBytes), [], from: 0);
+    }
+
+    /// <summary>Returns a disk whose MBR has one partition.</summary>
+    public static byte[] MbrDisk(int sizeBytes, byte type, uint firstSector, uint sectors)
+    {
+        byte[] disk = new byte[sizeBytes];
+        disk[450] = type;
+        BitConverter.GetBytes(firstSector).CopyTo(disk, 454);
+        BitConverter.GetBytes(sectors).CopyTo(disk, 458);
+        disk[510] = 0x55;
+        disk[511] = 0xAA;
+        return disk;
+    }
+
+    /// <summary>Returns a disk with the header of a GPT. Its MBR tells no size, as on a very large disk.</summary>
+    public static byte[] GptDisk(int sectorBytes, int sectors)
+    {
+        byte[] disk = MbrDisk(sectorBytes * sectors, 0xEE, 1, uint.MaxValue);
+        "EFI PART"u8.CopyTo(disk.AsSpan(sectorBytes));
+        disk[sectorBytes + 24] = 1;
+        BitConverter.GetBytes(sectors - 1).CopyTo(disk, sectorBytes + 32);
+        return disk;
+    }
+
     public byte[] Read(IDiskReader reader, byte[] disk, long from)
     {
         const int Largest = 16 << 20;

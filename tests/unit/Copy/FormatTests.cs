@@ -155,10 +155,12 @@ public sealed class FormatTests : IDisposable
     }
 
     [Fact]
-    public void A_part_of_a_sector_is_filled_up_in_a_file_and_is_a_cut_in_a_stream()
+    public void A_part_of_a_sector_is_filled_up_only_in_a_file_whose_size_is_stated()
     {
-        FormatBench.Same([1, 2, 3, .. new byte[509]], _bench.Read(null, [1, 2, 3], []));
+        FormatBench.Refused("give --size 512", () => _bench.Read(null, [1, 2, 3], []));
+        FormatBench.Same([1, 2, 3, .. new byte[509]], _bench.ReadRaw([1, 2, 3], statedBytes: 512));
         FormatBench.Refused("cut off", () => _bench.Read(null, [1, 2, 3], [], asPipe: true));
+        FormatBench.Refused("cut off", () => _bench.ReadRaw([1, 2, 3], statedBytes: 512, asPipe: true));
     }
 
     [Fact]
@@ -170,33 +172,46 @@ public sealed class FormatTests : IDisposable
 
     [Theory]
     [InlineData(0x80, 8, 4096, false, null)]
-    [InlineData(0x80, 8, 3584, false, "end at byte 4096, and it has only 3584")]
-    [InlineData(0x00, 8, 3584, true, "end at byte 4096, and it has only 3584")]
+    [InlineData(0x80, 8, 3584, false, "needs 4096 bytes, and it has only 3584")]
+    [InlineData(0x00, 8, 3584, true, "needs 4096 bytes, and it has only 3584")]
     [InlineData(0x00, 8, 4100, false, "ends within a sector")]
     [InlineData(0x4E, 8, 3584, false, null)] // a file system's boot code
-    [InlineData(0x00, 0, 3584, false, null)] // a GPT disk beyond 2 TiB
-    public void A_raw_disk_that_ends_before_its_partitions_gets_a_warning(byte status, uint endSector, int length,
+    [InlineData(0x00, 0, 3584, false, null)] // an entry without an end
+    public void A_raw_disk_that_ends_before_its_partitions_needs_its_size(byte status, uint endSector, int length,
         bool asPipe, string? expected)
     {
         byte[] disk = new byte[length];
         (disk[446], disk[450], disk[454], disk[510], disk[511]) = (status, 0xEE, 1, 0x55, 0xAA);
         BitConverter.GetBytes(unchecked(endSector - 1)).CopyTo(disk, 458);
-        using InputFile file = _bench.Input(disk, asPipe);
-        RawReader reader = (RawReader)DiskFormats.Open(file, "raw");
-        FormatBench.Same(disk, _bench.Read(reader, [], from: 0)[..length]);
-        if (expected is null) { Assert.Null(reader.Doubt()); }
-        else { Assert.Contains(expected, reader.Doubt(), StringComparison.Ordinal); }
+        if (expected is null) { FormatBench.Same(disk, _bench.ReadRaw(disk, statedBytes: 0, asPipe)); }
+        else { FormatBench.Refused(expected, () => _bench.ReadRaw(disk, statedBytes: 0, asPipe)); }
+        FormatBench.Same(disk, _bench.ReadRaw(disk, DiskSize.InSectors(length), asPipe)[..length]);
+    }
+
+    [Theory]
+    [InlineData(512, false)]
+    [InlineData(4096, false)]
+    [InlineData(4096, true)]
+    public void A_raw_disk_that_ends_before_the_backup_of_its_GPT_is_refused(int sectorBytes, bool asPipe)
+    {
+        byte[] disk = FormatBench.GptDisk(sectorBytes, sectors: 64);
+        FormatBench.Same(disk, _bench.ReadRaw(disk, statedBytes: 0, asPipe));
+        FormatBench.Refused($"needs {disk.Length} bytes", () => _bench.ReadRaw(disk[..^512], statedBytes: 0, asPipe));
     }
 
     [Needs("gzip")]
-    public void A_packed_raw_disk_that_ends_within_a_sector_gets_a_warning()
+    public void A_packed_raw_disk_that_ends_within_a_sector_needs_its_size()
     {
         using MemoryStream packed = new();
         using (GZipStream packer = new(packed, CompressionLevel.Fastest)) { packer.Write(new byte[1000]); }
-        using InputFile file = _bench.Input(packed.ToArray());
-        RawReader reader = (RawReader)DiskFormats.Open(file, "raw.gz");
-        Assert.Equal(1024, _bench.Read(reader, [], from: 0).Length);
-        Assert.Contains("ends within a sector", reader.Doubt(), StringComparison.Ordinal);
+        FormatBench.Refused("ends within a sector", () => Read(statedBytes: 0));
+        Assert.Equal(1024, Read(statedBytes: 1024).Length);
+
+        byte[] Read(long statedBytes)
+        {
+            using InputFile file = _bench.Input(packed.ToArray());
+            return _bench.Read(DiskFormats.Open(file, "raw.gz", statedBytes), [], from: 0);
+        }
     }
 
     public void Dispose() => _bench.Dispose();

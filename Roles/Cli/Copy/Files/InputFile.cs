@@ -99,15 +99,14 @@ internal sealed class InputFile : IDisposable
     public InputFile Through(string[] command) => Keep(new InputFile(this, new FileFilter(this, command)));
 
     /// <summary>Returns the first sector, or as much as there is. A pipe needs this before all reads.</summary>
-    public ReadOnlySpan<byte> Peek()
+    public ReadOnlySpan<byte> Peek() => _head ??= Head(Units.SectorBytes);
+
+    /// <summary>Returns the first bytes, or as many as there are. A pipe needs this before all reads.</summary>
+    public byte[] Head(int bytes)
     {
-        if (_head is not null) { return _head; }
         if (!IsPipe) { (_bufferStart, _buffered) = (Seek(0), 0); }
-        while (_buffered < Units.SectorBytes && Fetch(_buffer.AsSpan(_buffered)) is > 0 and int count)
-        {
-            _buffered += count;
-        }
-        return _head = _buffer[..(int)Math.Min(Length, Math.Min(_buffered, Units.SectorBytes))];
+        while (_buffered < bytes && Fetch(_buffer.AsSpan(_buffered)) is > 0 and int count) { _buffered += count; }
+        return _buffer[..(int)Math.Min(Length, Math.Min(_buffered, bytes))];
     }
 
     /// <summary>Returns the last 512 bytes; nothing for a shorter file. Not for pipes.</summary>

@@ -4,27 +4,76 @@ using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
-/// <summary>The master boot record of a raw disk: the only hint at the size that the disk should have. A GPT disk has
-/// one, too, whose single entry covers the disk.</summary>
-internal static class PartitionTable
+/// <summary>The partition table at the start of a disk: the only hint at the size of a raw disk, and of its sectors.
+/// A GPT disk has a master boot record (MBR), too, whose single entry covers up to 2^32 sectors.</summary>
+internal sealed class PartitionTable
 {
-    private const int TableAt = 446, EntryBytes = 16, Entries = 4;
+    /// <summary>Reaches to the end of a GPT's header, which is in the second sector.</summary>
+    public const int HeadBytes = Units.BlockBytes + Units.SectorBytes;
 
-    /// <summary>Returns the end of the last partition. That is too small for a disk with sectors of 4 KiB.</summary>
-    /// <returns>0 if the sector has no table, or the disk is too large for one.</returns>
-    public static long EndBytes(ReadOnlySpan<byte> firstSector)
+    private const int TableAt = 446, EntryBytes = 16, Entries = 4, TypeAt = 4, FirstAt = 8, CountAt = 12;
+    private const int OwnSectorAt = 24, BackupSectorAt = 32;
+    private const byte ProtectsGpt = 0xEE;
+
+    /// <param name="head">The disk's first bytes, up to <see cref="HeadBytes"/>.</param>
+    public PartitionTable(ReadOnlySpan<byte> head)
     {
-        if (firstSector is not [.., 0x55, 0xAA] || firstSector.Length != Units.SectorBytes) { return 0; }
-        long end = 0;
+        if (!HasMbr(head)) { return; }
+        bool isProtective = false;
         for (int i = 0; i < Entries; i++)
         {
-            ReadOnlySpan<byte> entry = firstSector.Slice(TableAt + (i * EntryBytes), EntryBytes);
-            // The boot sector of a file system has code or text here.
-            if (entry[0] is not (0 or 0x80)) { return 0; }
-            uint first = BinaryPrimitives.ReadUInt32LittleEndian(entry[8..]);
-            uint count = BinaryPrimitives.ReadUInt32LittleEndian(entry[12..]);
-            if (entry[4] != 0 && count != uint.MaxValue) { end = long.Max(end, (long)first + count); }
+            ReadOnlySpan<byte> entry = head.Slice(TableAt + (i * EntryBytes), EntryBytes);
+            if (entry[TypeAt] == 0) { continue; }
+            isProtective |= entry[TypeAt] == ProtectsGpt;
+            uint first = BinaryPrimitives.ReadUInt32LittleEndian(entry[FirstAt..]);
+            uint count = BinaryPrimitives.ReadUInt32LittleEndian(entry[CountAt..]);
+            if (count == uint.MaxValue) { continue; }
+            FirstSector = EndSector == 0 ? first : long.Min(FirstSector, first);
+            EndSector = long.Max(EndSector, (long)first + count);
         }
-        return end * Units.SectorBytes;
+        if (!isProtective) { return; } // a GPT header would be left over from an earlier table
+        foreach (int sectorBytes in (ReadOnlySpan<int>)[Units.SectorBytes, Units.BlockBytes])
+        {
+            if (FindGptEnd(head, sectorBytes) is not { } end) { continue; }
+            GptSectorBytes = sectorBytes;
+            EndSector = long.Max(EndSector, end);
+            return;
+        }
+    }
+
+    /// <summary>Size of a sector, by the place of the GPT; 0 = there is none. An MBR does not tell it.</summary>
+    public int GptSectorBytes { get; }
+
+    /// <summary>First sector of the MBR's first partition.</summary>
+    public long FirstSector { get; }
+
+    /// <summary>Number of sectors that the table needs; 0 = there is none.</summary>
+    public long EndSector { get; }
+
+    /// <summary>Least size of the disk.</summary>
+    public long EndBytes => EndSector * Math.Max(GptSectorBytes, Units.SectorBytes);
+
+    private static bool HasMbr(ReadOnlySpan<byte> head)
+    {
+        if (head.Length < Units.SectorBytes || head[..Units.SectorBytes] is not [.., 0x55, 0xAA]) { return false; }
+        for (int i = 0; i < Entries; i++)
+        {
+            // The boot sector of a file system has code or text here.
+            if (head[TableAt + (i * EntryBytes)] is not (0 or 0x80)) { return false; }
+        }
+        return true;
+    }
+
+    /// <returns>The sector after the backup of the header; null if the second sector has no header.</returns>
+    private static long? FindGptEnd(ReadOnlySpan<byte> head, int sectorBytes)
+    {
+        if (head.Length < sectorBytes + Units.SectorBytes) { return null; }
+        ReadOnlySpan<byte> header = head[sectorBytes..];
+        if (!header.StartsWith("EFI PART"u8) || BinaryPrimitives.ReadUInt64LittleEndian(header[OwnSectorAt..]) != 1)
+        {
+            return null;
+        }
+        ulong backup = BinaryPrimitives.ReadUInt64LittleEndian(header[BackupSectorAt..]);
+        return (long)ulong.Min(backup, (ulong)(long.MaxValue / sectorBytes) - 1) + 1;
     }
 }

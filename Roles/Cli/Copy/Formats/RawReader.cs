@@ -2,39 +2,32 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Client.Copy;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
 /// <summary>Reads a raw disk. The holes of a sparse file are not read.</summary>
-/// <param name="streamBytes">Length that a pipe must have; 0 = any number of sectors.</param>
+/// <param name="statedBytes">Size that the operator or a format gives to the disk. 0 = none, so that a disk that looks
+/// truncated is refused.</param>
 /// <param name="checksTail">True to refuse a file whose last sector shows another format.</param>
-internal sealed class RawReader(InputFile file, long streamBytes, bool checksTail = false) : IDiskReader
+internal sealed class RawReader(InputFile file, long statedBytes, bool checksTail = false) : IDiskReader
 {
     private readonly DataRanges? _ranges = file.IsPipe ? null : DataRanges.Of(file);
-    private readonly long _partitionsEnd = PartitionTable.EndBytes(file.Peek());
     private FileSignature? _tail;
 
     /// <summary>True if reading can only begin at the start, and the size is known only at the end.</summary>
     public bool IsStream => file.IsPipe;
 
-    public long SizeBytes { get; private set; } = file.IsPipe ? Math.Max(streamBytes, Units.SectorBytes)
-        : DiskSize.InSectors(DiskSize.Require(file, (ulong)file.Length));
+    public PartitionTable Partitions { get; } = new(file.Head(PartitionTable.HeadBytes));
 
-    /// <summary>Returns a warning if the disk, read to its end, looks truncated; otherwise null. A refusal would keep
-    /// the export of a shrunk image from coming back.</summary>
-    public string? Doubt()
-    {
-        long length = file.IsPipe ? file.Position : file.Length;
-        string? why = _partitionsEnd > length
-            ? $"its partitions end at byte {_partitionsEnd}, and it has only {length}"
-            : length % Units.SectorBytes != 0 ? "it ends within a sector" : null;
-        return why is null ? null : $"{file.Name} may be truncated: {why}; compare it with its published checksum";
-    }
+    public long SizeBytes { get; private set; } = file.IsPipe ? Math.Max(statedBytes, Units.SectorBytes)
+        : DiskSize.InSectors(DiskSize.Require(file, (ulong)file.Length));
 
     public long Begin(long from)
     {
-        if (_ranges is null) { return streamBytes; }
+        if (_ranges is null) { return statedBytes; }
         if (checksTail && FileSignature.OfTail(file.LastSector()) is { } tail) { throw tail.Refusal(file); }
+        RequireWhole(file.Length);
         file.Position = from;
         return _ranges.BytesFrom(from);
     }
@@ -64,11 +57,25 @@ internal sealed class RawReader(InputFile file, long streamBytes, bool checksTai
         }
         if (!hasMore && _tail is not null) { throw _tail.Refusal(file); }
         batch.Reached = end = file.IsUnpacked ? DiskSize.InSectors(end) : end;
-        if (streamBytes > 0 && end > streamBytes) { throw file.Refusal("is longer than --size says"); }
-        if (!hasMore && end < streamBytes) { throw file.CutOff($"the length of --size, after {end} bytes"); }
+        if (statedBytes > 0 && end > statedBytes) { throw file.Refusal("is longer than --size says"); }
+        if (!hasMore && end < statedBytes) { throw file.CutOff($"the length of --size, after {end} bytes"); }
         if (end % Units.SectorBytes != 0) { throw file.CutOff($"the end of a sector, after {end} bytes"); }
+        if (!hasMore) { RequireWhole(file.Position); }
         if (length > 0) { _ = DiskSize.AddPadded(batch, start, length); }
         SizeBytes = Math.Max(SizeBytes, end);
         return hasMore;
+    }
+
+    private void RequireWhole(long length)
+    {
+        if (statedBytes > 0) { return; }
+        if (length < Partitions.EndBytes)
+        {
+            throw Truncated($"its partition table needs {Partitions.EndBytes} bytes, and it has only {length}");
+        }
+        if (length % Units.SectorBytes != 0) { throw Truncated("it ends within a sector"); }
+
+        OperatorException Truncated(string why) => file.Refusal($"looks truncated: {why}; fetch it again, or, if "
+            + $"you know that it is complete, give --size {DiskSize.InSectors(length)}");
     }
 }

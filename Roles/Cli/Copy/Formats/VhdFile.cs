@@ -29,7 +29,7 @@ internal static class VhdFile
         if (type == Fixed)
         {
             long size = DiskSize.Require(file, BinaryPrimitives.ReadUInt64BigEndian(footer.AsSpan(SizeAt)));
-            return size <= file.Length - Units.SectorBytes ? new RawReader(file.Part(file.Name, 0, size), 0)
+            return size <= file.Length - Units.SectorBytes ? new RawReader(file.Part(file.Name, 0, size), size)
                 : throw file.CutOff("the end of its disk");
         }
         if (type != Dynamic) { throw QemuDisk.NeedsParent(file); }

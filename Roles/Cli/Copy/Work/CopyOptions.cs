@@ -67,7 +67,7 @@ internal static class CopyOptions
 
     public static readonly Option<string?> DataKeyFile = new("--data-key")
     {
-        Description = "The file was exported with --ciphertext: decrypt it with this key from 'image key export'.",
+        Description = "The file is ciphertext: decrypt it with this key from 'image key export'.",
         HelpName = "FILE",
     };
 

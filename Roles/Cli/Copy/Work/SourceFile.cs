@@ -45,9 +45,6 @@ internal sealed class SourceFile : ICopySource, IDisposable
     /// <summary>Differs whenever the extents may differ; null = that cannot be known.</summary>
     public string? Version { get; }
 
-    /// <inheritdoc cref="RawReader.Doubt"/>
-    public string? Doubt() => (_reader as RawReader)?.Doubt();
-
     /// <summary>Opens the file that a command line names.</summary>
     public static InputFile Open(ParseResult parsed, string path)
     {
