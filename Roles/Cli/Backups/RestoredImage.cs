@@ -125,6 +125,7 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
             Pool = spec.Pool,
             Name = spec.Image,
             SizeBytes = saved.SizeBytes,
+            SectorBytes = saved.Record.SectorBytes,
             Cipher = saved.Record.Cipher,
             KeyCheck = saved.Record.KeyCheck,
             Key = key,
@@ -134,6 +135,7 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
             Spread = SpreadOption.Of(run.Parsed),
         };
         await SpreadOption.CheckAsync(run.Step(), create.Spread);
+        await SectorOption.CheckAsync(run.Step(), SectorSize.FromField(create.SectorBytes));
         ControlReply reply = await run.Images.CreateAsync(create);
         NewImageKey.Require(reply, $"image '{spec}' was not made", $"it is unknown whether image '{spec}' was made");
         await OwnAsync(new ImageId(reply.ImageCreateResult.Id));

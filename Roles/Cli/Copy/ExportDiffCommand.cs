@@ -59,7 +59,10 @@ internal static class ExportDiffCommand
         DiffWriter writer = new(file, new DiffHeader(fromSnap ?? "", spec.Snapshot ?? "", source.SizeBytes));
         DiffOrigins origins = new(run);
         DiffSeal seal = new(origins.Of(info.Id, source.Since), origins.EndOf(info.Id, source),
-            keys is null ? info.Encryption!.Check : 0);
+            keys is null ? info.Encryption!.Check : 0)
+        {
+            SectorBytes = info.SectorBytes,
+        };
         writer.Seal = seal;
         if (run.Parsed.GetValue(After) is { } last) { await run.BlockAsync(() => RequireAfter(last, fromSnap, seal)); }
         string version = $"diff {fromSnap} {spec} {(keys is null ? "ciphertext" : "plain")} {source.Version}";

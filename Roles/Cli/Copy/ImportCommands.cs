@@ -36,8 +36,9 @@ internal static class ImportCommands
         ManualCommand import = new("import", "Make an image from a disk: raw, qcow2, VMDK, OVA, VHD, VHDX or VDI.",
             "fastblock image import debian.qcow2 vol/vm1", "fastblock image import /dev/vg0/vm2 vol/vm2 --format raw",
             "fastblock image import fedora.raw.xz vol/vm3");
-        return import.With([file, image], Format, size, CopyOptions.Encrypt, CommonOptions.ImageKey,
-            CopyOptions.DataKeyFile, SpreadOption.Option, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        return import.With([file, image], Format, size, SectorOption.Option, CopyOptions.Encrypt,
+            CommonOptions.ImageKey, CopyOptions.DataKeyFile, SpreadOption.Option, CopyOptions.Rate,
+            CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(image));
             long sizeBytes = parsed.GetValue(size) is { } text ? ImageCommand.ParseImageSize(text) : 0;
@@ -55,7 +56,8 @@ internal static class ImportCommands
             "fastblock image cp vol/vm1@monday fast/vm1-test");
         copy.Aliases.Add("copy");
         return copy.With([source, image], CopyOptions.Encrypt, CopyOptions.Plain, CopyOptions.WithoutRoom,
-            CommonOptions.ImageKey, SpreadOption.Option, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+            CommonOptions.ImageKey, SpreadOption.Option, SectorOption.Option, CopyOptions.Rate,
+            CopyOptions.NoProgress).Does(parsed =>
         {
             ImageSpec from = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(source)),
                 to = ImageSpec.Parse(parsed.GetRequiredValue(image));
@@ -75,8 +77,12 @@ internal static class ImportCommands
             Console.Error.WriteLine($"fastblock: --format raw takes the bytes of {file.Name} as they are: without it, "
                 + "the file is unpacked");
         }
-        using SourceFile source = await run.BlockAsync(() => new SourceFile(run, file,
-            DiskFormats.Open(file, format, sizeBytes), DiskKind.Of(file.Name, format).Format ?? DiskFormats.Raw));
+        IDiskReader reader = await run.BlockAsync(() => DiskFormats.Open(file, format, sizeBytes));
+        int sectorBytes = SectorOption.Of(run.Parsed) ?? await run.BlockAsync(() => DiskSectors.Of(file, reader));
+        using SourceFile source = await run.BlockAsync(
+            () => new SourceFile(run, file, reader, DiskKind.Of(file.Name, format).Format ?? DiskFormats.Raw));
+        bool isSizeOpen = sizeBytes == 0 && reader is RawReader { IsStream: true };
+        await RequireSectorsAsync(run, sectorBytes, isSizeOpen ? 0 : source.SizeBytes);
         TargetImage target = await NewImage.MakeOrResumeAsync(run, spec, source.SizeBytes,
             TargetImage.MarkOf(UnfinishedKind.Import, source.Version), run.Keys);
         long from = target.Mark!.DoneBytes;
@@ -88,9 +94,17 @@ internal static class ImportCommands
             await target.Image.Port.WriteAsync(batch, isEmpty: true);
         }, target.SaveAsync);
         await target.ResizeAsync(source.SizeBytes);
+        await target.SetSectorsAsync(sectorBytes);
         await target.MarkAsync(null);
         return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
     }
+
+    /// <summary>Refuses, before the work, sectors that the image could not get at its end.</summary>
+    /// <param name="sizeBytes">0 = unknown.</param>
+    private static ReactorTask RequireSectorsAsync(CopyRun run, int sectorBytes, long sizeBytes) =>
+        sizeBytes % sectorBytes == 0 ? SectorOption.CheckAsync(run.Step(), sectorBytes)
+            : throw new OperatorException(ExitCode.Failed, $"the disk has {sizeBytes} bytes, and so ends within a "
+                + $"sector of {sectorBytes} bytes: check that it is complete, or give --sector-size 512");
 
     /// <summary>A stream tells its size only at its end. Its image grows ahead, as far as a quota allows.</summary>
     private static async ReactorTask GrowAsync(TargetImage target, long neededBytes)
@@ -119,6 +133,8 @@ internal static class ImportCommands
         // If only one side is encrypted, --image-key is meant for that side.
         SourceImage source = await SourceImage.OpenAsync(run, from, info, encrypts && !decrypts ? null : run.Keys);
         await source.RequireStillAsync();
+        int sectorBytes = SectorOption.Of(run.Parsed) ?? info.SectorBytes;
+        await RequireSectorsAsync(run, sectorBytes, source.SizeBytes);
         UnfinishedRecord mark = TargetImage.MarkOf(UnfinishedKind.Copy, source.Version);
         if (run.CountsRoom) { await RequireRoomAsync(run, source, to, mark); }
         TargetImage target =
@@ -131,6 +147,7 @@ internal static class ImportCommands
             await target.SaveAsync(reached);
         });
         await source.RequireStillAsync();
+        await target.SetSectorsAsync(sectorBytes);
         await target.MarkAsync(null);
         if (from.Pool != to.Pool) { run.TellWhatStays($"{from.Live}"); }
         return new CopyResult($"{from}", $"{to}", source.SizeBytes, bytes, done).Print(run.Json, "copied to");

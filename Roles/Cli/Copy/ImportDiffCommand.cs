@@ -41,6 +41,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
     /// <summary>True while a pipe may still bring a seal.</summary>
     private bool AwaitsSeal => diff is DiffReader { File.IsPipe: true, Seal: null };
 
+    private int SectorBytes => diff.Seal?.SectorBytes ?? Units.SectorBytes;
     private string Prefix => $"{_base?.Record.Id ?? 0} ";
     private string Rollback => $"'fastblock snap rollback {spec}@{from}'";
 
@@ -103,6 +104,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
     private async ReactorTask<ExitCode> RunAsync()
     {
         RequireKey();
+        await SectorOption.CheckAsync(run.Step(), SectorBytes);
         (TargetImage target, UnfinishedRecord mark, bool isNew) = await OpenAsync();
         if (target.Mark is { } left
             && (left.Kind != UnfinishedKind.Diff || !left.Source.StartsWith(Prefix, StringComparison.Ordinal)))
@@ -121,6 +123,8 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
             bytes = await run.CopyAsync(source, batch => target.Image.Port.WriteAsync(batch, isEmpty: false),
                 target.SaveAsync);
             if (!isJudged) { await JudgeLateAsync(target); }
+            // A diff that tells no sectors leaves those that the operator has given to the image.
+            await target.SetSectorsAsync(Math.Max(SectorBytes, target.SectorBytes));
             if (Chain is not null) { await VerifyWrittenAsync(target); }
             if (to is not null) { await new DiffOrigins(run).TakeAsync(target, to, diff.Seal?.To ?? default); }
         }
@@ -143,8 +147,16 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
                 + "that 'fastblock image key export' wrote for its image");
     }
 
-    private async ReactorTask<OperatorException?> JudgeBaseAsync(TargetImage target) =>
-        _base is null ? null : await new DiffOrigins(run).JudgeAsync(target, _base, name, diff.Seal?.From ?? default);
+    private async ReactorTask<OperatorException?> JudgeBaseAsync(TargetImage target)
+    {
+        if (_base is null) { return null; }
+        if (SectorBytes > target.SectorBytes)
+        {
+            return new OperatorException(ExitCode.WrongState, $"{name} is of a disk with sectors of {SectorBytes} "
+                + $"bytes, and those of image '{spec}' have {target.SectorBytes}: import a full diff into a new image");
+        }
+        return await new DiffOrigins(run).JudgeAsync(target, _base, name, diff.Seal?.From ?? default);
+    }
 
     /// <summary>A pipe shows its seal after its data. A diff for another base, or for an unproven one, is undone
     /// then.</summary>

@@ -83,8 +83,8 @@ internal static class ImageCommand
             "fastblock image create vol/demo --size 10G",
             "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key")
         {
-            spec, size, encrypt, CommonOptions.ImageKey, Writers, SpreadOption.Option, LabelText.Option,
-            RepeatOptions.IfMissing,
+            spec, size, encrypt, CommonOptions.ImageKey, Writers, SpreadOption.Option, SectorOption.Option,
+            LabelText.Option, RepeatOptions.IfMissing,
         };
         return create.Does(parsed =>
         {
@@ -93,6 +93,8 @@ internal static class ImageCommand
             asked.SizeBytes = ParseImageSize(parsed.GetRequiredValue(size));
             asked.IfMissing = parsed.GetValue(RepeatOptions.IfMissing);
             asked.Spread = SpreadOption.Of(parsed);
+            int sectorBytes = SectorOption.Of(parsed) ?? Units.SectorBytes;
+            asked.SectorBytes = SectorSize.ToField(sectorBytes);
             asked.Labels.Add(LabelText.Of(parsed));
             if (!parsed.GetValue(encrypt) && parsed.GetValue(CommonOptions.ImageKey) is not null)
             {
@@ -101,6 +103,7 @@ internal static class ImageCommand
             return ClusterSession.RunWithoutPgs(parsed, async session =>
             {
                 await SpreadOption.CheckAsync(session, asked.Spread);
+                await SectorOption.CheckAsync(session, sectorBytes);
                 return await (parsed.GetValue(encrypt) ? ImageKeySubcommands.CreateImageAsync(session, image, asked)
                     : CreateAsync(session, image, asked));
             });

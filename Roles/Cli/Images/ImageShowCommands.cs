@@ -182,6 +182,7 @@ internal static class ImageShowCommands
         output.WriteLine(
             $"    size:        {SizeText.Format(image.SizeBytes)} ({image.SizeBytes} bytes) in {objects} objects of "
                 + $"{SizeText.Format(pool.ObjectBytes)}");
+        output.WriteLine($"    sectors:     {image.SectorBytes} bytes");
         if (image.IsShrinking)
         {
             output.WriteLine(
@@ -232,6 +233,7 @@ internal static class ImageShowCommands
         json.WriteString("name", image.Name);
         json.WriteNumber("size_bytes", image.SizeBytes);
         json.WriteString("state", StateOf(image));
+        json.WriteNumber("sector_bytes", image.SectorBytes);
         json.WriteNumber("object_bytes", pool.ObjectBytes);
         json.WriteNumber("replicas", pool.Replicas);
         if (Band.Of(image.Id) is { IsWide: false } band) { json.WriteNumber("spread", band.Strands); }

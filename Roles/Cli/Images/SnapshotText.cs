@@ -27,6 +27,7 @@ internal static class SnapshotText
             json.WriteString("image", spec.Live.ToString());
             WriteFields(json, status);
             json.WriteNumber("size_bytes", one.SizeBytes);
+            json.WriteNumber("sector_bytes", image.SectorBytes);
             json.WriteBoolean("of_group", one.Group != 0);
             json.WriteBoolean("encrypted", image.Encryption is not null);
             parents.Write(json, image.AncestorsOf(one.Id));

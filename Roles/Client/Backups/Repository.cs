@@ -1,5 +1,6 @@
 using System;
 using System.Buffers;
+using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
@@ -35,7 +36,9 @@ internal sealed class Repository(Reactor reactor, IObjectStore store, RepoAccess
     /// <returns>The size of the file.</returns>
     public async ReactorTask<int> WriteAsync(string path, IMessage document)
     {
-        ReadOnlyMemory<byte> file = Envelope.Seal(access, path, document.ToByteArray());
+        bool hasSectors = document is BackupManifest manifest && manifest.Images.Any(image => image.SectorBytes != 0);
+        uint format = hasSectors ? (uint)Envelope.SectorsVersion : Envelope.Version;
+        ReadOnlyMemory<byte> file = Envelope.Seal(access, path, document.ToByteArray(), format);
         await store.PutAsync(path, [file]);
         return file.Length;
     }

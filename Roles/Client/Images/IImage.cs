@@ -17,6 +17,9 @@ internal interface IImage
     /// <summary>The newest record of the image, with its settings; null = it is in no cluster.</summary>
     ImageInfo? Info => null;
 
+    /// <summary>Size of the sectors that a front end offers: 512 or 4,096.</summary>
+    int SectorBytes => Info?.SectorBytes ?? Units.SectorBytes;
+
     /// <summary>Size up to which a write is atomic, in bytes; 0 = unknown. See
     /// <see cref="ImageClient.AtomicBytes"/>.</summary>
     long AtomicBytes => 0;

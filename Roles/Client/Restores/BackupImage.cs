@@ -8,6 +8,7 @@ using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Images;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Client.Restores;
@@ -32,6 +33,7 @@ internal sealed class BackupImage : IImage
     public BackupImage(string name, SavedImage saved, OutageWait outages, long cacheBytes = 64 * Units.MiB)
     {
         (Name, SizeBytes, Outages, _reactor) = (name, saved.SizeBytes, outages, saved.Repo.Reactor);
+        SectorBytes = SectorSize.FromField(saved.Record.SectorBytes);
         (_views, _frames) = (new(saved, outages, cacheBytes), new(saved, outages, cacheBytes));
         _ahead = new ReadAhead(_reactor, cacheBytes * 3 / 8, FetchAheadAsync);
     }
@@ -39,6 +41,8 @@ internal sealed class BackupImage : IImage
     public string Name { get; }
 
     public long SizeBytes { get; }
+
+    public int SectorBytes { get; }
 
     public bool IsReadOnly => true;
 

@@ -19,6 +19,11 @@ internal static class IfMissing
             return null;
         }
         AncestorRecord? parent = image.AncestorsOf(0).FirstOrDefault();
+        if (request.Parent is null && parent is null && image.SectorBytes != SectorSize.FromField(request.SectorBytes))
+        {
+            return Differs($"there is an image {facts.Map.FullName(image.Id)} already, with sectors of "
+                + $"{image.SectorBytes} bytes");
+        }
         string? other =
             (parent?.Image, parent?.Snapshot) != (request.Parent?.Image, request.Parent?.Snapshot) ? "another parent"
             : image.SizeBytes != (request.SizeBytes == 0 ? parent?.SizeBytes : request.SizeBytes)

@@ -50,7 +50,9 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         {
             if (clones.FindAncestors(request, out AncestorRecord[] ancestors) is { } wrong) { return wrong; }
             model = model with { Ancestors = ancestors };
-            if (request.SizeBytes == 0) { request = new(request) { SizeBytes = ancestors[0].SizeBytes }; }
+            _ = Map.TryGetImage(new ImageId(request.Parent.Image), out ImageInfo? parent);
+            request = new(request) { SectorBytes = SectorSize.ToField(parent!.SectorBytes) };
+            if (request.SizeBytes == 0) { request.SizeBytes = ancestors[0].SizeBytes; }
         }
         MonVerdict made = Make(request, hasKey: request.Cipher != 0, now.WallMillis, model);
         if (made.Changes is { } changes && writers > 1) { SnapshotSwitch.TurnOn(Map.Cluster!, changes); }
@@ -65,6 +67,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
         if (!Names.IsValid(request.Name)) { return Invalid($"'{request.Name}' is not an image name: {Names.Rule}"); }
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
+        if (SectorRules.WhyNot(Map, request.SectorBytes, request.SizeBytes) is { } odd) { return odd; }
         if (ChooseBand(request, pool, out Band band) is { } unfit) { return unfit; }
         if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Id, request.Name); }
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
@@ -83,6 +86,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             Name = request.Name,
             Pool = pool.Id,
             SizeBytes = request.SizeBytes,
+            SectorBytes = SectorSize.FromField(request.SectorBytes),
             Encryption = ImageCipherInfo.Of(request.Cipher, request.KeyCheck),
             Unfinished = mark,
             CreatedMillis = wallMillis,
@@ -122,7 +126,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             return refusal;
         }
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
-        if (request.SizeBytes == image!.SizeBytes) { return Answer(new ControlReply()); }
+        if (SectorRules.WhyNotSize(image!.SectorBytes, request.SizeBytes) is { } odd) { return odd; }
+        if (request.SizeBytes == image.SizeBytes) { return Answer(new ControlReply()); }
         return request.SizeBytes < image.SizeBytes ? Shrink(image, request) : Grow(image, request);
     }
 

@@ -130,6 +130,7 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
                 Pool = step.Pool,
                 Name = step.Name,
                 SizeBytes = step.SizeBytes,
+                SectorBytes = step.SectorBytes,
                 Cipher = step.Cipher,
                 KeyCheck = step.KeyCheck,
                 Key = step.Keys.FirstOrDefault(),
@@ -145,6 +146,10 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
         string? wrong = image.StandbyOf != series.Id ? "is no standby of this mirror any more"
             : image.Encryption != ImageCipherInfo.Of(step.Cipher, step.KeyCheck)
                 ? "has another data key than its backup" : null;
+        if (image.SectorBytes != SectorSize.FromField(step.SectorBytes))
+        {
+            wrong ??= "has other sectors than its backup";
+        }
         if (wrong is not null) { return Failed($"{Map.FullName(image.Id)} {wrong}: remove the mirror"); }
         string pool = Map.TryGetPool(image.Pool, out PoolInfo? info) ? info.Name : "";
         return images.Resize(new() { Pool = pool, Name = image.Name, SizeBytes = step.SizeBytes, AllowShrink = true });

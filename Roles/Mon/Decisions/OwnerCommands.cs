@@ -166,6 +166,11 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             return WrongState($"image {FullName(image)} {use}").With(ErrorCode.InUse);
         }
+        if (request.SectorBytes != 0 && request.SectorBytes != image.SectorBytes)
+        {
+            if (SectorRules.WhyNotChange(Map, image, request.SectorBytes) is { } unfit) { return unfit; }
+            image = image with { SectorBytes = SectorSize.FromField(request.SectorBytes) };
+        }
         MonChanges changes = new(facts.Store);
         changes.Put(image with { Unfinished = mark });
         return Do(changes);

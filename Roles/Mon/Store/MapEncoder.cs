@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Store;
@@ -56,7 +55,7 @@ internal sealed class MapEncoder(MonStore store)
 
     /// <summary>Returns a text that is equal for watchers whose versions hide the same records.</summary>
     private string VersionOf(WatchScope scope) =>
-        scope.Features == AnnouncedFeatures.OfClient ? "" : $"{(ulong)scope.Features} {HiddenAt(scope)} ";
+        scope.KnowsAll ? "" : $"{(ulong)scope.Features} {scope.Level} {HiddenAt(scope)} ";
 
     /// <summary>Returns the change to send to a watcher that has <paramref name="revision"/>.</summary>
     /// <param name="least">No kept change that ends before this revision will do, unless it is current.</param>

@@ -14,7 +14,7 @@ internal sealed class WatchScope
     private readonly string[] _prefixes;
 
     /// <param name="features">What the watcher understands. It does not get records that it would misread.</param>
-    public WatchScope(WatchRequest request, MapView view, HelloFeatures features)
+    public WatchScope(WatchRequest request, MapView view, HelloFeatures features, uint level = Levels.Own)
     {
         List<string> prefixes = [];
         foreach (string prefix in request.Prefixes)
@@ -28,12 +28,14 @@ internal sealed class WatchScope
         _prefixes = prefixes.Count is > 0 and <= MonLimits.WatchPrefixes ? [.. prefixes] : [MapKeys.Prefix];
         Prefixes = string.Join('\n', _prefixes);
         (View, Features) = (view, features & AnnouncedFeatures.OfClient);
+        Level = Math.Min(level, Levels.Own);
     }
 
     private WatchScope(WatchScope other, MapView view)
     {
         (_prefixes, Prefixes, Features) = (other._prefixes, other.Prefixes, other.Features);
         View = view;
+        Level = other.Level;
     }
 
     /// <summary>The wanted prefixes in one text.</summary>
@@ -43,6 +45,12 @@ internal sealed class WatchScope
 
     /// <summary>Only those of clients, so that equal scopes share their encoded maps.</summary>
     public HelloFeatures Features { get; }
+
+    /// <summary>Level of the watcher's release, up to the own one.</summary>
+    public uint Level { get; }
+
+    /// <summary>True if no record is too new for the watcher.</summary>
+    public bool KnowsAll => Features == AnnouncedFeatures.OfClient && Level == Levels.Own;
 
     public bool KnowsSplits => (Features & HelloFeatures.Splits) != 0;
 
@@ -61,13 +69,15 @@ internal sealed class WatchScope
     /// <summary>True if the watcher may see a record of the store.</summary>
     public bool Shows(ClusterMap map, string key)
     {
-        if (Features != AnnouncedFeatures.OfClient && MapKeys.TryParseImage(key, out ImageId id)
-            && map.TryGetImage(id, out ImageInfo? image) && (image.ClientsNeed & ~Features) != 0)
+        if (!KnowsAll && MapKeys.TryParseImage(key, out ImageId id) && map.TryGetImage(id, out ImageInfo? image)
+            && WouldMisuse(image))
         {
             return false;
         }
         return (KnowsSplits || !NeedsSplits(map, key)) && (View.SeesAll || View.Sees(map, key));
     }
+
+    private bool WouldMisuse(ImageInfo image) => (image.ClientsNeed & ~Features) != 0 || image.ClientsNeedLevel > Level;
 
     private static bool NeedsSplits(ClusterMap map, string key)
     {

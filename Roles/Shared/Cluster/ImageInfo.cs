@@ -24,8 +24,16 @@ internal sealed record ImageInfo
     public string Name { get; init; } = "";
     public PoolId Pool { get; init; }
 
-    /// <summary>A multiple of 512.</summary>
+    /// <summary>A multiple of <see cref="SectorBytes"/>.</summary>
     public long SizeBytes { get; init; }
+
+    /// <summary>Size of the sectors that front ends offer: 512 or 4,096.</summary>
+    public int SectorBytes { get; init; } = Units.SectorBytes;
+
+    public bool HasLargeSectors => SectorBytes == Units.BlockBytes;
+
+    /// <summary>Level without which a client would misuse the image. Monitors hide it from other clients.</summary>
+    public uint ClientsNeedLevel => HasLargeSectors ? Levels.Own : Levels.Previous;
 
     /// <summary>Number of cuts so far. Between two cuts the image only grows.</summary>
     public ulong SizeGeneration { get; init; }
@@ -155,7 +163,7 @@ internal sealed record ImageInfo
         {
             return false;
         }
-        if (!IsValidSize(record.SizeBytes)) { return false; }
+        if (!IsValidSize(record.SizeBytes) || !SectorSize.IsValid(record.SectorBytes)) { return false; }
         if (!UuidBytes.TryRead(record.OwnerInstance, out Guid instance)) { return false; }
         if (!UuidBytes.TryRead(record.BannedInstance, out Guid banned)) { return false; }
         if (!TryReadCuts(record, out IReadOnlyList<ImageCut> cuts)) { return false; }
@@ -171,6 +179,7 @@ internal sealed record ImageInfo
             Name = record.Name,
             Pool = new PoolId(record.Pool),
             SizeBytes = record.SizeBytes,
+            SectorBytes = SectorSize.FromField(record.SectorBytes),
             SizeGeneration = record.SizeGeneration,
             IsShrinking = record.Shrinking,
             Cuts = cuts,
@@ -308,6 +317,7 @@ internal sealed record ImageInfo
         Name = Name,
         Pool = Pool.Value,
         SizeBytes = SizeBytes,
+        SectorBytes = SectorSize.ToField(SectorBytes),
         SizeGeneration = SizeGeneration,
         Shrinking = IsShrinking,
         Unfinished = Unfinished,

@@ -10,9 +10,7 @@ namespace Fastblock.Roles.Vhost.Block;
 
 /// <summary>The disk as a guest sees it: features, configuration space (virtio 1.2 §5.2.4) and serial number. Lives on
 /// the disk's own core; <see cref="BlkChannel"/>s lead to the data.</summary>
-/// <param name="blockBytes">Smallest I/O that the device reports to the guest.</param>
-internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = false,
-    int blockBytes = Units.SectorBytes)
+internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = false)
 {
     /// <summary>Maximum queues: as many as a message can name. QEMU creates one for each processor.</summary>
     public const int MaxQueues = 256;
@@ -38,6 +36,9 @@ internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = f
 
     public string Name => name;
     public long SizeBytes { get; set; } = sizeBytes;
+
+    /// <summary>Smallest I/O that the device reports to the guest.</summary>
+    public int BlockBytes { get; set; } = Units.SectorBytes;
 
     /// <summary>Number of front ends that have connected so far.</summary>
     public long Sessions { get; private set; }
@@ -81,9 +82,9 @@ internal sealed class BlkDevice(string name, long sizeBytes, bool isReadOnly = f
         BinaryPrimitives.WriteUInt16LittleEndian(all[16..],
             (ushort)Math.Min(ushort.MaxValue, SizeBytes / Units.SectorBytes / (Heads * TrackSectors)));
         (all[18], all[19]) = (Heads, TrackSectors);
-        BinaryPrimitives.WriteInt32LittleEndian(all[20..], blockBytes);
-        all[24] = (byte)BitOperations.Log2((uint)(Units.BlockBytes / blockBytes)); // blocks in a physical block
-        BinaryPrimitives.WriteInt16LittleEndian(all[26..], (short)(Units.BlockBytes / blockBytes));
+        BinaryPrimitives.WriteInt32LittleEndian(all[20..], BlockBytes);
+        all[24] = (byte)BitOperations.Log2((uint)(Units.BlockBytes / BlockBytes)); // blocks in a physical block
+        BinaryPrimitives.WriteInt16LittleEndian(all[26..], (short)(Units.BlockBytes / BlockBytes));
         all[WritebackAt] = IsWriteback ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt16LittleEndian(all[34..], MaxQueues);
         BinaryPrimitives.WriteUInt32LittleEndian(all[36..], MaxRangeSectors);

@@ -39,7 +39,7 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     {
         (_cores, _first, _log, Spec, _onChanged) = (cores, first, log, spec, onChanged);
         _ports = new ImageChannel?[cores.Count];
-        Device = new BlkDevice(spec.Name, 0, spec.IsReadOnly, spec.BlockBytes);
+        Device = new BlkDevice(spec.Name, 0, spec.IsReadOnly) { BlockBytes = spec.BlockBytes };
         _ports[0] = new ImageChannel(Core, Device);
     }
 
@@ -302,7 +302,13 @@ internal sealed class VhostVolume : IVhostDisk, IImageFaultListener, IRouteListe
     private void Use(MultiCoreImage image)
     {
         ImageClient client = image.First;
-        Spec = Spec with { ImageId = client.ImageId.Value, SnapshotId = client.Snapshot };
+        Device.BlockBytes = Math.Max(Spec.BlockBytes, client.Info.SectorBytes);
+        Spec = Spec with
+        {
+            ImageId = client.ImageId.Value,
+            SnapshotId = client.Snapshot,
+            BlockBytes = Device.BlockBytes,
+        };
         client.Limiter.Local = Spec.Limits;
         (image.FaultListener, _fault) = (this, Errno.None);
         (_image, _ports[0]!.Port.Image) = (image, client);

@@ -7,7 +7,7 @@ namespace Fastblock.Roles.Vhost.Management;
 /// <summary>Stored description of a volume, which outlives the process.</summary>
 internal sealed record VolumeSpec(string Name, ImageSpec Image, bool IsReadOnly)
 {
-    /// <summary>Smallest I/O that the disk reports to its guest: 512 or 4096.</summary>
+    /// <summary>Smallest I/O that the disk reports to its guest: 512 or 4096. Raised to the image's sectors.</summary>
     public int BlockBytes { get; init; } = 512;
 
     /// <summary>Cores of which one is to serve the first queue; 0 = any.</summary>

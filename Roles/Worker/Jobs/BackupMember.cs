@@ -30,6 +30,7 @@ internal sealed record BackupMember(CopyImage Source, long TakenMillis, BlockRun
             Pool = pool.Name,
             Name = image.Name,
             SizeBytes = snapshot.SizeBytes,
+            SectorBytes = SectorSize.ToField(image.SectorBytes),
             Cipher = image.Encryption?.Cipher ?? 0,
             KeyCheck = image.Encryption?.Check ?? 0,
             MaxWriters = (uint)image.Writers.Most,

@@ -163,6 +163,7 @@ internal sealed class MirrorJob(Job job, Repository repo)
                 Pool = PoolFor(member.Pool),
                 Name = member.Name,
                 SizeBytes = member.SizeBytes,
+                SectorBytes = member.SectorBytes,
                 Cipher = member.Cipher,
                 KeyCheck = member.KeyCheck,
                 Keys = { member.Keys },

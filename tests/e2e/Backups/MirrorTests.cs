@@ -28,6 +28,7 @@ public sealed class MirrorTests
         UntilFollows(b);
         b.Run("fastblock mirror test vol/db; fastblock image ls vol | grep 'y .*standby'");
         Assert.Equal(SumOf(a, "vol/$x"), SumOf(b, "vol/try-$x"));
+        b.Run("fastblock image info vol/try-y | grep 'sectors: *4096'");
         Assert.Contains("standby of a mirror", b.Try("fastblock image export vol/x x").Error, StringComparison.Ordinal);
 
         a.Run($"fastblock image resize vol/y --size 3M; {Write}");

@@ -93,16 +93,19 @@ class Repository:
         pattern = prefix + "-".join(f"[0-9a-f]{{{count}}}" for count in digits)
         return sorted(path.name for path in (self.top / folder).glob("*") if re.fullmatch(pattern, path.name))
 
-    def expand(self, path: str, offset: int, blob: bytes) -> bytes:
+    def expand(self, path: str, offset: int, blob: bytes, version: int = 1) -> bytes:
         if self.key:
-            blob = AESGCM(self.derive(f"file {path}")).decrypt(offset.to_bytes(12, "little"), blob, None)
+            text = f"file {path}" if version == 1 else f"format {version} file {path}"
+            blob = AESGCM(self.derive(text)).decrypt(offset.to_bytes(12, "little"), blob, None)
         return subprocess.check_output(["zstd", "-dq"], input=blob)
 
     def document(self, path: str) -> Message:
         data = (self.top / path).read_bytes()
         require(hmac.digest(path.encode(), data[:-32], "sha256") == data[-32:], path)
-        plain = self.expand(path, 16, data[16:-32])
-        require(struct.unpack_from("<8sII", data) == (b"FBBACKUP", 1, len(plain)), path)
+        magic, version, length = struct.unpack_from("<8sII", data)
+        require(magic == b"FBBACKUP" and version in (1, 2), path)
+        plain = self.expand(path, 16, data[16:-32], version)
+        require(length == len(plain), path)
         return Message(plain)
 
     def blob(self, folder: str, layer: Message, blob: Message) -> bytes:

@@ -194,12 +194,31 @@ public sealed class BadRepositoryTests
         (SeriesBench bench, List<byte[]> saved) = WithBackups(isEncrypted: true);
         string path = bench.PathsOf(RepoFileKind.Catalog)[^1];
         byte[] file = bench.Store.Files[path].Bytes;
-        file[8]++;
+        file[8] = Envelope.SectorsVersion + 1;
         Assert.EndsWith("is truncated or corrupt", bench.Head.Damage!.Message, StringComparison.Ordinal);
         Assert.Equal(saved, bench.Run(bench.Head.SalvageAsync(bench.Repo)).Listed.Select(one => bench.Restore(one)));
 
         Envelope.SumOf(path, file.AsSpan(..^Blobs.HashBytes)).CopyTo(file.AsSpan(^Blobs.HashBytes));
         Assert.Equal(ErrorCode.UpgradeNeeded, Assert.Throws<OperatorException>(() => bench.Head).Reason);
+    }
+
+    [Fact]
+    public void Only_a_manifest_with_sectors_has_the_format_that_older_readers_refuse()
+    {
+        SeriesBench bench = new(isEncrypted: true);
+        foreach ((uint sectorBytes, int format) in ((uint, int)[])[(0, 1), (4096, 2)])
+        {
+            string path = $"series/a/manifest-{format}";
+            BackupManifest manifest = new() { Images = { new ManifestImage { SectorBytes = sectorBytes } } };
+            _ = bench.Run(bench.Repo.WriteAsync(path, manifest));
+            byte[] file = bench.Store.Files[path].Bytes;
+            Assert.Equal(format, file[8]);
+            Assert.Equal(manifest, bench.Run(bench.Repo.ReadAsync(path, BackupManifest.Parser, _ => true)));
+
+            file[8] ^= 3; // the other format
+            Envelope.SumOf(path, file.AsSpan(..^Blobs.HashBytes)).CopyTo(file.AsSpan(^Blobs.HashBytes));
+            _ = Assert.Throws<DamageException>(() => Envelope.Open(bench.Repo.Access, path, file));
+        }
     }
 
     [Fact]

@@ -34,6 +34,15 @@ public sealed class SealedDiffTests : IDisposable
     }
 
     [Fact]
+    public void Large_sectors_have_their_own_banner_and_outlast_a_merge()
+    {
+        byte[] first = Write("x", "a>b", Seal(1, 2) with { SectorBytes = 4096 });
+        Assert.Equal("fastblock seal4\n"u8.ToArray(), first[^92..^76]);
+        byte[] second = Write("x", "b>c", Seal(2, 3) with { SectorBytes = 4096 });
+        Assert.Equal(Seal(1, 3) with { SectorBytes = 4096 }, Merge(first, second));
+    }
+
+    [Fact]
     public void Every_changed_byte_is_refused_and_in_a_file_before_the_first_write()
     {
         _disk = new byte[16 << 10];

@@ -50,6 +50,9 @@ internal sealed class InputFile : IDisposable
     public bool IsDevice { get; private set; }
     public int Fd => _file.Fd;
 
+    /// <summary>Size of the sectors of a block device that is read as it is; otherwise 512.</summary>
+    public int DeviceSectorBytes => IsDevice && !IsUnpacked ? _file.SectorBytes() : Units.SectorBytes;
+
     /// <summary>Offset of the first byte in the file of <see cref="Fd"/>.</summary>
     public long Start { get; }
 

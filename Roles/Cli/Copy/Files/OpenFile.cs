@@ -10,6 +10,7 @@ internal sealed unsafe class OpenFile : IDisposable
 {
     private const short CanRead = 1, CanWrite = 4;
     private const uint OwnerOnly = 0x180;
+    private const nuint BLKSSZGET = 0x1268;
 
     public OpenFile(int fd, string name)
     {
@@ -83,6 +84,14 @@ internal sealed unsafe class OpenFile : IDisposable
                 if (count >= 0 || !MayRepeat(CanWrite)) { done += Require(count); }
             }
         }
+    }
+
+    /// <summary>Returns the size of a block device's logical sectors.</summary>
+    public int SectorBytes()
+    {
+        int bytes = 0;
+        Require(Libc.ioctl(Fd, BLKSSZGET, &bytes));
+        return bytes;
     }
 
     /// <summary>Locks the file until it is closed. A file system without locks counts as a success.</summary>

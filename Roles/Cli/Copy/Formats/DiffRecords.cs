@@ -134,7 +134,7 @@ internal sealed class DiffRecords
         const int Whole = DiffSeal.Bytes + sizeof(uint);
         Span<byte> rest = stackalloc byte[Whole + 1];
         rest = rest[.._file.Read(rest)];
-        bool isSealed = rest.StartsWith(DiffSeal.Banner);
+        bool isSealed = DiffSeal.Begins(rest);
         if (!_file.IsDevice && rest.Length > (isSealed ? Whole : 0))
         {
             throw Damage("it has bytes behind its last record");

@@ -1,4 +1,5 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
@@ -12,14 +13,25 @@ internal sealed record DiffSeal(SnapshotOrigin From, SnapshotOrigin To, ulong Ke
 
     private const int FromAt = 16, ToAt = FromAt + SnapshotOrigin.Bytes, KeyAt = ToAt + SnapshotOrigin.Bytes;
 
-    public static ReadOnlySpan<byte> Banner => "fastblock seal1\n"u8;
+    /// <summary>Size of the image's sectors.</summary>
+    public int SectorBytes { get; init; } = Units.SectorBytes;
+
+    private static ReadOnlySpan<byte> Banner => "fastblock seal1\n"u8;
+
+    /// <summary>For sectors of 4 KiB. A reader that would ignore them refuses this banner.</summary>
+    private static ReadOnlySpan<byte> LargeBanner => "fastblock seal4\n"u8;
+
+    public static bool Begins(ReadOnlySpan<byte> bytes) => bytes.StartsWith(Banner) || bytes.StartsWith(LargeBanner);
 
     public static DiffSeal Read(ReadOnlySpan<byte> bytes) => new(SnapshotOrigin.Read(bytes[FromAt..]),
-        SnapshotOrigin.Read(bytes[ToAt..]), BitConverter.ToUInt64(bytes[KeyAt..]));
+        SnapshotOrigin.Read(bytes[ToAt..]), BitConverter.ToUInt64(bytes[KeyAt..]))
+    {
+        SectorBytes = bytes.StartsWith(LargeBanner) ? Units.BlockBytes : Units.SectorBytes,
+    };
 
     /// <summary>Returns the seal for the effect of two diffs; null if neither has one.</summary>
     public static DiffSeal? Join(DiffSeal? first, DiffSeal? second) => (second ?? first) is { } any
-        ? new DiffSeal(first?.From ?? default, second?.To ?? default, any.KeyCheck) : null;
+        ? any with { From = first?.From ?? default, To = second?.To ?? default } : null;
 
     /// <summary>True if the ids show that the second begins where the first ends, whatever the names say.</summary>
     public static bool Meet(DiffSeal? first, DiffSeal? second) =>
@@ -43,5 +55,9 @@ internal sealed record DiffSeal(SnapshotOrigin From, SnapshotOrigin To, ulong Ke
     public static OperatorException Unproven(string why) => new(ExitCode.WrongState,
         $"{why}: if you are sure that the name has meant no other snapshot, give --trust-base");
 
-    public byte[] ToBytes() => [.. Banner, .. From.ToBytes(), .. To.ToBytes(), .. BitConverter.GetBytes(KeyCheck)];
+    public byte[] ToBytes()
+    {
+        ReadOnlySpan<byte> banner = SectorBytes == Units.BlockBytes ? LargeBanner : Banner;
+        return [.. banner, .. From.ToBytes(), .. To.ToBytes(), .. BitConverter.GetBytes(KeyCheck)];
+    }
 }

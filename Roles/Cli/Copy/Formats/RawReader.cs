@@ -18,6 +18,9 @@ internal sealed class RawReader(InputFile file, long statedBytes, bool checksTai
     /// <summary>True if reading can only begin at the start, and the size is known only at the end.</summary>
     public bool IsStream => file.IsPipe;
 
+    /// <inheritdoc cref="InputFile.DeviceSectorBytes"/>
+    public int DeviceSectorBytes => file.DeviceSectorBytes;
+
     public PartitionTable Partitions { get; } = new(file.Head(PartitionTable.HeadBytes));
 
     public long SizeBytes { get; private set; } = file.IsPipe ? Math.Max(statedBytes, Units.SectorBytes)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Encryption;
@@ -24,6 +25,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     public CopyImage Image => image;
     public ImageSpec Spec => image.Spec;
     public ImageId Id => image.Client.ImageId;
+    public int SectorBytes => image.Client.Info.SectorBytes;
 
     /// <summary>The mark as the monitors have it; null = the image is complete.</summary>
     public UnfinishedRecord? Mark { get; private set; } = image.Client.Info.Unfinished;
@@ -95,7 +97,8 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     public bool Has(UnfinishedRecord mark) => Mark?.Kind == mark.Kind && Mark.Source == WithLosses(mark).Source;
 
     /// <param name="mark">Null = the image is complete.</param>
-    public async ReactorTask MarkAsync(UnfinishedRecord? mark)
+    /// <param name="sectorBytes">New size of the sectors of an unfinished image; 0 = they stay.</param>
+    public async ReactorTask MarkAsync(UnfinishedRecord? mark, int sectorBytes = 0)
     {
         if (mark is null) { await run.RequireNoRecoveryAsync(); }
         else { mark = WithLosses(mark); }
@@ -107,9 +110,18 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
                 Instance = UuidBytes.ToBytes(run.Step().Instance),
                 Generation = image.Client.Generation,
                 Unfinished = mark,
+                SectorBytes = (uint)sectorBytes,
             },
         }, Mark is null ? $"image '{Spec}' was not changed" : $"the progress of image '{Spec}' was not stored");
         Mark = mark;
+    }
+
+    /// <summary>Gives an unfinished image its sectors, once it has its final size. A pipe tells both late.</summary>
+    public async ReactorTask SetSectorsAsync(int bytes)
+    {
+        if (bytes == SectorBytes) { return; }
+        await SectorOption.CheckAsync(run.Step(), bytes);
+        await MarkAsync(Mark, bytes);
     }
 
     public ReactorTask SaveAsync(long reached) => MarkAsync(new UnfinishedRecord(Mark) { DoneBytes = reached });

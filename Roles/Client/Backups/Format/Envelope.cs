@@ -14,6 +14,9 @@ internal static class Envelope
 {
     public const int HeaderBytes = 16, Version = 1;
 
+    /// <summary>Format of a manifest that has sector sizes. A reader of format 1 would restore other sectors.</summary>
+    public const int SectorsVersion = 2;
+
     private const int VersionAt = 8, LengthAt = 12;
 
     private static ReadOnlySpan<byte> Magic => "FBBACKUP"u8;
@@ -22,16 +25,17 @@ internal static class Envelope
         HeaderBytes + Blobs.MostStoredBytes(plainBytes) + Blobs.HashBytes;
 
     /// <param name="plainBytes">0 for a pack.</param>
-    public static byte[] HeaderOf(int plainBytes)
+    public static byte[] HeaderOf(int plainBytes, uint version = Version)
     {
         byte[] header = new byte[HeaderBytes];
         Magic.CopyTo(header);
-        BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(VersionAt), Version);
+        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(VersionAt), version);
         BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(LengthAt), plainBytes);
         return header;
     }
 
-    public static ReadOnlyMemory<byte> Seal(RepoAccess repo, string path, ReadOnlySpan<byte> plain)
+    public static ReadOnlyMemory<byte> Seal(RepoAccess repo, string path, ReadOnlySpan<byte> plain,
+        uint version = Version)
     {
         if (plain.Length > FormatRules.MaxDocumentBytes)
         {
@@ -39,8 +43,8 @@ internal static class Envelope
                 + $"{SizeText.Format(FormatRules.MaxDocumentBytes)}: keep fewer backups, or use smaller groups");
         }
         byte[] file = new byte[MostFileBytes(plain.Length)];
-        HeaderOf(plain.Length).CopyTo(file, 0);
-        FileCipher cipher = new(repo, path);
+        HeaderOf(plain.Length, version).CopyTo(file, 0);
+        FileCipher cipher = new(repo, path, version);
         int packed = Blobs.Compress(plain, file.AsSpan(HeaderBytes)), end = HeaderBytes + packed + cipher.TagBytes;
         cipher.Seal(HeaderBytes, file.AsSpan(HeaderBytes, packed), file.AsSpan(HeaderBytes..end));
         SumOf(path, file.AsSpan(0, end)).CopyTo(file, end);
@@ -58,16 +62,17 @@ internal static class Envelope
         Span<byte> body = file[..^Blobs.HashBytes];
         if (!file.EndsWith(SumOf(path, body))) { throw new DamageException(path, "truncated or corrupt"); }
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(body[VersionAt..]);
-        if (version > Version) { throw Newer($"the repository's file {path}", version); }
+        if (version > SectorsVersion) { throw Newer($"the repository's file {path}", version); }
 
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(body[LengthAt..]);
         byte[] plain = new byte[Math.Min(length, FormatRules.MaxDocumentBytes)];
-        return version == Version && new FileCipher(repo, path).Open(HeaderBytes, body[HeaderBytes..], plain) == length
+        FileCipher cipher = new(repo, path, version);
+        return version >= Version && cipher.Open(HeaderBytes, body[HeaderBytes..], plain) == length
             ? plain : throw new DamageException(path, "forged, or encrypted with another key");
     }
 
     public static OperatorException Newer(string what, uint version) => new(ExitCode.WrongState,
-        $"{what} has format {version}, but this version reads only format {Version}: upgrade fastblock")
+        $"{what} has format {version}, which this version cannot read: upgrade fastblock")
     { Reason = ErrorCode.UpgradeNeeded };
 
     /// <summary>Returns a checksum that also covers the path, so that a file under a wrong name is noticed.</summary>

@@ -14,7 +14,12 @@ internal sealed class FileCipher
 
     private readonly byte[]? _key;
 
-    public FileCipher(RepoAccess repo, string path) => _key = repo.Key.IsEmpty ? null : Derive(repo, $"file {path}");
+    /// <param name="format">That of the file. It is a part of the key, so that no header can be changed.</param>
+    public FileCipher(RepoAccess repo, string path, uint format = Envelope.Version)
+    {
+        if (repo.Key.IsEmpty) { return; }
+        _key = Derive(repo, format == Envelope.Version ? $"file {path}" : $"format {format} file {path}");
+    }
 
     public int TagBytes => _key is null ? 0 : AesGcm.TagBytes;
 

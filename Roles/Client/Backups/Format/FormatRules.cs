@@ -59,6 +59,7 @@ internal static class FormatRules
 
     private static bool IsValid(ManifestImage image, RepoOptions options) => image.Member != 0
         && Names.IsValid(image.Pool) && Names.IsValid(image.Name) && ImageInfo.IsValidSize(image.SizeBytes)
+        && SectorSize.IsValid(image.SectorBytes)
         && image.Keys.Count <= ClusterLimits.MaxImageKeys && Ascend(image.Tables.Select(table => (ulong)table.Number))
         && image.Tables.All(table => table is { File: not null, DataBytes: >= 0, OldestMs: >= 0 and <= MaxMillis }
             && table.DataBytes <= options.ZonesPerTable * options.ZoneBytes
