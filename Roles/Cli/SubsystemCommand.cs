@@ -239,7 +239,8 @@ internal static class SubsystemCommand
             Console.Error.WriteLine($"fastblock: volume number {reply.SubsystemResult.Nsid} has stood for another "
                 + $"image: {NamespaceInfo.ReuseDanger}");
         }
-        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot, HasLargeBlocks: hasLargeBlocks);
+        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot,
+            HasLargeBlocks: hasLargeBlocks || image.HasLargeSectors);
         string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id, added.Variant));
         List<string> lines =
         [

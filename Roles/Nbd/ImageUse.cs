@@ -31,6 +31,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     public int Connections { get; set; }
     public string Name => name;
     public long SizeBytes => image.Reader.SizeBytes;
+    public int SectorBytes => image.Reader.Info.SectorBytes;
     public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;
 
     /// <summary>Null as long as the process knows nothing of the contents.</summary>

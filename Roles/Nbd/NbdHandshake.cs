@@ -272,7 +272,7 @@ internal sealed class NbdHandshake(NbdExport? only, NbdTlsRule tls = NbdTlsRule.
         // Sent without a request: a client that ignores it loses nothing.
         Reply(option, NbdWire.REP_INFO, 14);
         U16(NbdWire.INFO_BLOCK_SIZE);
-        U32(Units.SectorBytes);
+        U32((uint)export.Image.SectorBytes);
         U32(Units.BlockBytes);
         U32(NbdLimits.MaxRequestBytes);
         Reply(option, NbdWire.REP_INFO, 12);

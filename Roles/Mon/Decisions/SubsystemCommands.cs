@@ -109,11 +109,11 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
                 .With(!facts.Map.TryGetPool(request.Pool, out _) ? ErrorCode.NoPool
                     : kind == "image" ? ErrorCode.NoImage : ErrorCode.NoSnapshot);
         }
+        _ = Map.TryGetImage(image, out ImageInfo? info);
         NamespaceInfo added = new(request.Nsid & ~(NamespaceInfo.LargeBlocksAsked | NamespaceInfo.ReadOnlyAsked), image,
-            snapshot, HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked,
+            snapshot, HasLargeBlocks: request.Nsid >= NamespaceInfo.LargeBlocksAsked || info!.HasLargeSectors,
             IsReadOnly: snapshot == 0 && (request.Nsid & NamespaceInfo.ReadOnlyAsked) != 0);
         if (JudgeOffered(request, subsystem, added) is { } known) { return known; }
-        _ = Map.TryGetImage(image, out ImageInfo? info);
         if (Owners.WhyNotAdd(subsystem, info!) is { } foreign) { return foreign; }
         if (SnapshotCommands.WhyHeld(Map, Map.Snapshots.Find(image, snapshot)) is { } held) { return held; }
         if (snapshot == 0 && info!.IsEmptied) { return WrongState($"{info.Name}: {ImageInfo.EmptiedText}"); }

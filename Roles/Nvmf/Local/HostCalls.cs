@@ -170,6 +170,7 @@ internal sealed class HostCalls(ClusterSession session, MapServeOptions options,
         return new DeviceEntry(cluster.Uuid, new NamespaceInfo(1, image.Id, snapshot?.Id ?? 0), name.ToString())
         {
             SizeBytes = snapshot?.SizeBytes ?? image.SizeBytes,
+            HasLargeBlocks = image.HasLargeSectors,
             AtomicBytes = ImageClient.AtomicBytesOf(pool),
         };
     }

@@ -241,7 +241,8 @@ internal sealed class NvmfService
                 : Nqns.Resolve(map.Cluster!.Uuid, Names.IsValid(name) ? name : snapshot == 0 ? spec.Image : serial)!,
             Serial = serial,
             AnyHost = true,
-            Namespaces = [new NamespaceInfo(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks)],
+            Namespaces = [new NamespaceInfo(1, image.Id, snapshot,
+                HasLargeBlocks: _options.HasLargeBlocks || image.HasLargeSectors)],
         };
     }
 

@@ -12,8 +12,8 @@ internal static class VolumeAddition
 {
     public static Option<string?> BlockSizeOption() => new("--block-size")
     {
-        Description = "Size of the blocks that hosts see: 512 (default) or 4096. Partition tables and file systems "
-            + "depend on it.",
+        Description = "Size of the blocks that hosts see: 512 or 4096, and at least the image's sectors. Partition "
+            + "tables and file systems depend on it.",
         HelpName = "512|4096",
     };
 

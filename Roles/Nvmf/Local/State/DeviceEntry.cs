@@ -28,6 +28,7 @@ internal sealed record DeviceEntry(Guid Cluster, NamespaceInfo Volume, string Na
 
     public long SizeBytes { get; init; }
     public long AtomicBytes { get; init; }
+    public bool HasLargeBlocks { get; init; }
     public bool ReadOnly { get; init; }
     public bool Shared { get; init; }
     public bool Guest { get; init; }
@@ -40,6 +41,9 @@ internal sealed record DeviceEntry(Guid Cluster, NamespaceInfo Volume, string Na
 
     /// <summary>Key of an encrypted image, if a caller has brought it.</summary>
     public DataKey? Key { get; init; }
+
+    /// <summary>The volume as the gateway knows it.</summary>
+    public NamespaceInfo Offered => Volume with { HasLargeBlocks = HasLargeBlocks };
 
     public Guid Uuid => VolumeIds.UuidOf(Cluster, Volume.Image, Volume.Snapshot ^ LocalVariant);
 
@@ -60,7 +64,11 @@ internal sealed record DeviceEntry(Guid Cluster, NamespaceInfo Volume, string Na
         try
         {
             using JsonDocument document = JsonDocument.Parse(bytes);
-            DeviceEntry entry = Read(document.RootElement.GetProperty);
+            DeviceEntry entry = Read(document.RootElement.GetProperty) with
+            {
+                HasLargeBlocks = document.RootElement.TryGetProperty("large_blocks", out JsonElement large)
+                    && large.GetBoolean(),
+            };
             return ImageInfo.IsValidSize(entry.SizeBytes) && Nqns.IsValid(entry.Nqn)
                 && entry.AtomicBytes is >= Units.BlockBytes and <= Units.MiB ? entry : null;
         }
@@ -86,6 +94,7 @@ internal sealed record DeviceEntry(Guid Cluster, NamespaceInfo Volume, string Na
             json.WriteString("boot", Boot);
             json.WriteNumber("size_bytes", SizeBytes);
             json.WriteNumber("atomic_bytes", AtomicBytes);
+            json.WriteBoolean("large_blocks", HasLargeBlocks);
             json.WriteBoolean("read_only", ReadOnly);
             json.WriteBoolean("shared", Shared);
             json.WriteBoolean("guest", Guest);

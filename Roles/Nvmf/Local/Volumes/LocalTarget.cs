@@ -108,7 +108,7 @@ internal sealed class LocalTarget : IVolumeBackend
 
     /// <summary>True if the volume is larger than the gateway knows.</summary>
     public bool HasGrown(MappedVolume volume) =>
-        _gateway.TryGetVolume(volume.Entry.Volume, out GatewayVolume? told) && told.SizeBytes < volume.Entry.SizeBytes;
+        _gateway.TryGetVolume(volume.Entry.Offered, out GatewayVolume? told) && told.SizeBytes < volume.Entry.SizeBytes;
 
     /// <summary>Tells the gateway of the volumes and their sizes.</summary>
     public void Publish()
@@ -119,7 +119,7 @@ internal sealed class LocalTarget : IVolumeBackend
             Serial = VolumeIds.SerialOf("map-", one.Entry.Volume.Image, one.Entry.Volume.Snapshot),
             Model = $"{VolumeIds.Model} {(one.Entry.Guest ? "guest" : "map")}",
             AnyHost = true,
-            Namespaces = [one.Entry.Volume],
+            Namespaces = [one.Entry.Offered],
         })], []);
         _metrics.Follow();
     }
@@ -134,13 +134,13 @@ internal sealed class LocalTarget : IVolumeBackend
     }
 
     IVolumeBackend.VolumeDescription? IVolumeBackend.Describe(in NamespaceInfo volume) =>
-        Find(volume)?.Entry is not { } entry ? null
+        Find(volume with { HasLargeBlocks = false })?.Entry is not { } entry ? null
             : new(entry.Name, entry.Uuid, entry.SizeBytes, entry.ReadOnly) { AtomicBytes = entry.AtomicBytes };
 
     async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
         await ReactorTask.Completed;
-        return (_volumes[volume], default);
+        return (_volumes[volume with { HasLargeBlocks = false }], default);
     }
 
     private MappedVolume Open(DeviceEntry entry) => _volumes[entry.Volume] =
