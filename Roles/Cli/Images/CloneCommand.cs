@@ -47,6 +47,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
     private readonly List<(ImageSpec Spec, NewImageKey? Key, ImageCreateResult Result)> _made = [];
     private OperatorException? _failure;
     private DataKey? _parentKey;
+    private bool _sharesParentKey;
 
     private bool Encrypts => _parentKey is not null || parsed.GetValue(Encrypt);
 
@@ -62,7 +63,7 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
             "fastblock image clone vol/debian@v1 vol/vm1", "fastblock image clone vol/debian@v1 fast/web --count 100")
         {
             snapshot, names, Count, Size, ImageCommand.Writers, Encrypt, CommonOptions.ImageKey, ParentSecret,
-            SpreadOption.Option, LabelText.Option, RepeatOptions.IfMissing,
+            ParentKeyRule.Share, SpreadOption.Option, LabelText.Option, RepeatOptions.IfMissing,
         }.Does(parsed =>
         {
             ImageSpec parent = ImageSpec.ParseSnapshot(parsed.GetRequiredValue(snapshot));
@@ -131,6 +132,8 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
         if (wrong is not null) { throw new OperatorException(ExitCode.Usage, $"image '{parent.Live}' {wrong}"); }
         if (image.Encryption is null) { return; }
         bool isSame = secret is null || (secret == session.Config.Client.ImageKeys && Console.IsInputRedirected);
+        // A folder may have another secret for each image.
+        _sharesParentKey = parsed.GetValue(ParentKeyRule.Share) || (isSame && !_place.IsFolder);
         _parentKey = await ImageKeySubcommands.UnlockAsync(session, parent.Live, image,
             isSame ? _place : new SecretPlace(secret!), secret is null ? "; --parent-key names the parent's key" : "");
     }
@@ -141,7 +144,8 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
         session.RenewTimeout();
         if (Encrypts && await ImageKeySubcommands.NeedsKeyAsync(session, create))
         {
-            (_, first) = await ImageKeySubcommands.AddFirstKeyAsync(session, clone, create, _place, _parentKey);
+            (_, first) = await ImageKeySubcommands.AddFirstKeyAsync(session, clone, create, _place, _parentKey,
+                _sharesParentKey);
         }
         session.RenewTimeout();
         _asked.Enqueue((clone, first, session.Images.CreateAsync(create)));

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -100,8 +101,10 @@ internal static class ImageKeySubcommands
     /// <summary>Makes the data key of a new image, and puts it into the request, wrapped with --image-key.</summary>
     /// <param name="place">That of --image-key, for a command that reads it more than once.</param>
     /// <param name="parentKey">The data key of a clone's encrypted parent.</param>
+    /// <param name="sharesParentKey">True if the secret opens that parent, or the operator lets it.</param>
     internal static async ReactorTask<(DataKey Key, NewImageKey First)> AddFirstKeyAsync(ClusterSession session,
-        ImageSpec image, ImageCreateRequest create, SecretPlace? place = null, DataKey? parentKey = null)
+        ImageSpec image, ImageCreateRequest create, SecretPlace? place = null, DataKey? parentKey = null,
+        bool sharesParentKey = false)
     {
         place ??= new(session.Config.Client.ImageKeys);
         if (place.IsNowhere)
@@ -112,6 +115,11 @@ internal static class ImageKeySubcommands
         RequireOpenSsl();
         await RequireMakeableAsync(session, image, $"image '{image}' was not made");
         NewImageKey first = KeyAt(session, place, image, note: null);
+        if (parentKey is not null && !sharesParentKey)
+        {
+            await ParentKeyRule.RequireAsync(session, image, first, new ImageId(create.Parent.Image),
+                "make a copy with 'fastblock image cp --encrypt' and rotate its key");
+        }
         DataKey key = await BlockingWork.RunAsync(session.Reactor,
             () => ImageAdmin.AddKey(create, parentKey, first.WrapFirst));
         return (key, first);
@@ -156,14 +164,16 @@ internal static class ImageKeySubcommands
         Argument<string> spec = ImageCommand.SpecArgument();
         ManualCommand change = new(name, text, example);
         change.Arguments.Add(spec);
-        foreach (Option option in (Option[])[CommonOptions.ImageKey, NewKey, Note]) { change.Options.Add(option); }
+        foreach (Option option in (Option[])[CommonOptions.ImageKey, NewKey, Note, ParentKeyRule.Share])
+        {
+            change.Options.Add(option);
+        }
         return change.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
             SecretPlace next = new(parsed.GetRequiredValue(NewKey));
             if (next.IsNowhere) { throw new OperatorException(ExitCode.Usage, "--new-key is empty"); }
-            return ClusterSession.Run(parsed,
-                session => ChangeAsync(session, image, next, parsed.GetValue(Note), isRotation));
+            return ClusterSession.Run(parsed, session => ChangeAsync(session, image, next, parsed, isRotation));
         });
     }
 
@@ -224,10 +234,16 @@ internal static class ImageKeySubcommands
     }
 
     private static async ReactorTask<ExitCode> ChangeAsync(ClusterSession session, ImageSpec spec, SecretPlace next,
-        string? note, bool isRotation)
+        ParseResult parsed, bool isRotation)
     {
         (ImageInfo image, ImageKeyRecord record) = await SlotsAsync(session, spec, "--manage");
-        NewImageKey key = KeyAt(session, next, spec, note);
+        NewImageKey key = KeyAt(session, next, spec, parsed.GetValue(Note));
+        // A flat clone keeps its parent's key as long as one of its snapshots inherits.
+        if (image.Ancestors is [{ WrappedKey.IsEmpty: false } parent, ..] && !parsed.GetValue(ParentKeyRule.Share))
+        {
+            await ParentKeyRule.RequireAsync(session, spec, key, new ImageId(parent.Image),
+                "make a copy with 'fastblock image cp --encrypt', or flatten the clone and remove its older snapshots");
+        }
         (ImageKeyChangeRequest? request, uint number) = await BlockingWork.RunAsync(session.Reactor,
             () => key.Plan(session.ImageKeys, record, image.Encryption!.Check, isRotation));
         string done = isRotation ? $"the old key does not open image '{spec}', and the new one is key {number} already"

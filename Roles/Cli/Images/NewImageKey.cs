@@ -61,6 +61,11 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
     public void RequireTaken(ControlReply reply, string refused, string unknown) =>
         Require(reply, refused, unknown, LeftText);
 
+    /// <summary>True if the secret exists, and opens another image.</summary>
+    /// <param name="check">Of that image's data key.</param>
+    public bool Opens(ImageKeyRecord slots, string other, ulong check) =>
+        place.Has(image) && KeySlots.Unwrap(slots, Secret, other, check).Key is not null;
+
     /// <summary>Makes a slot that has been tried.</summary>
     public ImageKeySlot Wrap(DataKey key)
     {

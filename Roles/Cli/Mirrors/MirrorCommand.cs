@@ -2,6 +2,7 @@ using System;
 using System.CommandLine;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -66,7 +67,7 @@ internal static class MirrorCommand
             DefaultValueFactory = _ => "try-",
         };
         return OfVolume(new("test", "Clone a standby's last complete backup, for a rehearsal. The mirror goes on.",
-            "fastblock mirror test vol/db --prefix try-") { prefix, Repo, CommonOptions.ImageKey },
+            "fastblock mirror test vol/db --prefix try-") { prefix, Repo, CommonOptions.ImageKey, ParentKeyRule.Share },
             mirror => new MirrorRehearsal(mirror, mirror.Parsed.GetRequiredValue(prefix)).RunAsync());
     }
 

@@ -77,7 +77,8 @@ internal sealed class MirrorRehearsal(MirrorRun mirror, string prefix)
         }
         DataKey key = await ImageKeySubcommands.UnlockAsync(mirror.Copy.Step(), parent, image, _keys, "");
         (_, NewImageKey first) =
-            await ImageKeySubcommands.AddFirstKeyAsync(mirror.Copy.Step(), clone, create, _keys, key);
+            await ImageKeySubcommands.AddFirstKeyAsync(mirror.Copy.Step(), clone, create, _keys, key,
+                mirror.Parsed.GetValue(ParentKeyRule.Share));
         return (create, $"{line}, encrypted; its key is {first.Text}");
     }
 

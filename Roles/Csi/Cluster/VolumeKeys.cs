@@ -18,6 +18,9 @@ internal sealed class VolumeKeys(ClusterLink cluster, IDictionary<string, string
     /// <summary>A passphrase takes a core for a second. Several at once would get fewer rounds.</summary>
     private static readonly Lock OneAtATime = new();
 
+    /// <summary>True if a new clone gets another secret than its source has.</summary>
+    public bool DifferFromParent => secrets.ContainsKey(OfParent) && TextOf(OfParent) != TextOf(Own);
+
     /// <returns>Null if the volume is not encrypted.</returns>
     public string? TextFor(KnownVolume volume) => volume.Image.Encryption is null ? null : TextOf(Own);
 

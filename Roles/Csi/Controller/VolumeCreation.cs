@@ -38,10 +38,19 @@ internal sealed class VolumeCreation(ClusterLink cluster, Catalog catalog, BusyN
             removal.Remove(volume); // after such an answer, the caller never deletes the volume
             throw;
         }
-        if (volume.Image.AncestorsOf(0).Length >= DeepAncestors) { Flatten(volume, call, isNew: old is null); }
+        if (NeedsCopy(volume, call)) { Flatten(volume, call, isNew: old is null); }
         Volume made = new() { Id = $"{wish.Spec}", SizeBytes = volume.Image.SizeBytes, Source = call.Source };
         return new VolumeAnswer { Volume = made };
     }
+
+    /// <summary>Until a clone is flat, its key reveals that of its source. So one with another key is never handed
+    /// out before that.</summary>
+    private bool NeedsCopy(KnownVolume volume, CreateVolumeCall call) => volume.Image.AncestorsOf(0) switch
+    {
+        { Length: >= DeepAncestors } => true,
+        [{ WrappedKey.IsEmpty: false }, ..] => new VolumeKeys(cluster, call.Secrets).DifferFromParent,
+        _ => false,
+    };
 
     /// <summary>True for a volume that a killed call may have left, and that has no data. A clone may be the last
     /// copy of its source.</summary>

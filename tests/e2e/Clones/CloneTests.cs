@@ -136,7 +136,7 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("fastblock image clone vol/e1@s vol/e2").Refused(2, "give --image-key");
         rig.Try("fastblock image clone vol/e1@s vol/e2 --image-key e2.key").Refused(8, "--parent-key");
         rig.Run("""
-            fastblock image clone vol/e1@s vol/e2 --image-key e2.key --parent-key e1.key
+            fastblock image clone vol/e1@s vol/e2 --image-key e2.key --parent-key e1.key --share-parent-key
             fastblock image clone vol/e1@s vol/e3 vol/e4 --image-key - < e1.key
             fastblock snap create vol/e2@s
             fastblock bench rw vol/e2 --fill --bs 1M --qd 1 --time 0.1 --image-key e2.key
@@ -152,6 +152,32 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
             fastblock image import-diff e.out vol/e5 --data-key e4.data
             """);
         rig.Same("vol/e5", "e.raw");
+    }
+
+    [Fact]
+    public void A_clone_gets_a_key_that_its_parent_lacks_only_on_request()
+    {
+        rig.Run("""
+            fastblock image create vol/p --size 1M --encrypt --image-key p.key; fastblock snap create vol/p@s
+            fastblock image clone vol/p@s vol/p1 --image-key p.key; mkdir -p keys/vol; cp p.key keys/vol/p
+            """);
+        foreach (string line in (string[])["clone vol/p@s vol/p2 --parent-key p.key --image-key other.key",
+            "clone vol/p@s vol/p2 --image-key keys", "key add vol/p1 --image-key p.key --new-key other.key"])
+        {
+            rig.Try($"fastblock image {line}").Refused(5, "--share-parent-key");
+        }
+        rig.Run("""
+            test ! -e other.key; test ! -e keys/vol/p2; cp p.key keys/vol/p2
+            fastblock image clone vol/p@s vol/p2 --image-key keys
+            fastblock image key add vol/p2 --image-key p.key --new-key other.key --share-parent-key
+            """);
+        const string Rotate = "fastblock image key rotate vol/p1 --image-key p.key --new-key other.key";
+        rig.Try(Rotate).Refused(5, "image cp");
+        rig.Run($"fastblock image key add vol/p --image-key p.key --new-key other.key; {Rotate}");
+        rig.Run("""
+            fastblock image flatten vol/p1 --image-key other.key
+            fastblock image key add vol/p1 --image-key other.key --new-key own.key
+            """);
     }
 
     [Fact]

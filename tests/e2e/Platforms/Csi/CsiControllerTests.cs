@@ -394,6 +394,22 @@ public sealed class CsiControllerTests(CsiCluster rig) : IClassFixture<CsiCluste
     }
 
     [Fact]
+    public void A_clone_with_another_key_is_a_copy()
+    {
+        string key = $"fastblock-image-key {new string('5', 64)}";
+        string source = _csi.Create(Claim("keyed").Encrypted(key));
+        string same = _csi.Create(Claim("keyed-same", source).Encrypted(key));
+        CreateVolumeCall claim = Claim("keyed-other", source).Encrypted(key.Replace('5', '6'));
+        claim.Secrets["parent-key"] = key;
+        string other = _csi.Create(claim);
+        string children = rig.Cli("image", "children", source).GetRawText();
+        Assert.Contains(same, children, StringComparison.Ordinal);
+        Assert.DoesNotContain(other, children, StringComparison.Ordinal);
+        _csi.Delete(same, other, source);
+        rig.UntilGone("keyed");
+    }
+
+    [Fact]
     public void Each_call_may_be_killed_at_any_answer_of_the_monitor_and_be_repeated()
     {
         string monitor = Regex.Match(File.ReadAllText(rig.PathOf("fastblock.toml")), @"mons = \[""(.+?)""")

@@ -1,0 +1,47 @@
+using System.CommandLine;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Sessions;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
+
+namespace Fastblock.Roles.Cli.Images;
+
+/// <summary>Every key of a clone leads to the data keys of its ancestors. So a clone gets only keys that open its
+/// parent anyway, unless the operator shares the parent's key on purpose.</summary>
+internal static class ParentKeyRule
+{
+    public static Option<bool> Share { get; } = new("--share-parent-key")
+    {
+        Description = "Give a clone a key that its encrypted parent lacks. That key then reveals the data keys of all "
+            + "its ancestors.",
+    };
+
+    /// <summary>Throws unless the key opens the parent. Makes no key file.</summary>
+    /// <param name="otherWay">The way that shares no key.</param>
+    public static async ReactorTask RequireAsync(ClusterSession session, ImageSpec clone, NewImageKey key,
+        ImageId parent, string otherWay)
+    {
+        if (await OpensAsync(session, key, parent)) { return; }
+        throw new OperatorException(ExitCode.WrongState, $"the new key of clone '{clone}' is not known to open its "
+            + $"parent, and would reveal the data keys of all its ancestors: {otherWay}, or give --share-parent-key");
+    }
+
+    /// <returns>False also for a parent that was removed, or that this client may not read.</returns>
+    private static async ReactorTask<bool> OpensAsync(ClusterSession session, NewImageKey key, ImageId parent)
+    {
+        await session.WatchAsync(parent);
+        ClusterMap map = session.Mon.Map;
+        if (!map.TryGetImage(parent, out ImageInfo? image) || image.Encryption is not { } encryption) { return false; }
+        string name = map.FullName(parent);
+        ControlReply reply = await session.Calls.TryAsync(new() { ImageKeys = new() { Image = parent.Value } });
+        if (reply.Status is ControlStatus.StatusNotFound or ControlStatus.StatusPermission) { return false; }
+        ClusterSession.Require(reply, $"the keys of image '{name}'");
+        bool opens = await BlockingWork.RunAsync(session.Reactor,
+            () => key.Opens(reply.ImageKeysResult.Keys, name, encryption.Check));
+        session.RenewTimeout(); // a person may have typed meanwhile
+        return opens;
+    }
+}
