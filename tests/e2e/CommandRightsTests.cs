@@ -88,6 +88,7 @@ public sealed class CommandRightsTests
         ("image rm vol/nowhere", "manage admin"),
         ("?snap create vol/read@s", "manage admin"),
         ("?snap ls vol/read", "read manage admin"),
+        ("?snap trust vol/read", "read manage admin"), // without a mark, it only reads
         ("?snap rename vol/read@s s", "manage admin"),
         ("?snap lock vol/read@s --for 1d", "manage admin"),
         ("?snap schedule add vol/read --every 1s --keep 1", "manage admin"),

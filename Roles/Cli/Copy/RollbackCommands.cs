@@ -87,6 +87,11 @@ internal static class RollbackCommands
         ulong group)
     {
         ClusterMap map = await run.Step().MapAsync();
+        if (parts.Find(part => part.MarkedAt != 0) is { Record: { } marked })
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                RecoveryMark.Refusal($"{SpecOf(map, marked.Image)}@{marked.Name}"));
+        }
         List<TargetImage> targets = [];
         foreach (ulong id in parts.ConvertAll(part => part.Record.Image))
         {
@@ -94,7 +99,6 @@ internal static class RollbackCommands
                 && image.AncestorsOf(parts[0].Record.Id).Length > 0;
             targets.Add(await TargetImage.OwnAsync(run, SpecOf(map, id), new ImageId(id), needsKey ? run.Keys : null));
         }
-        if (parts.Exists(part => part.UnsafeBase)) { SnapshotText.WarnOfRecovery(spec); }
         bool hasUndo = !run.Parsed.GetValue(NoUndo);
         UnfinishedRecord mark = TargetImage.MarkOf(UnfinishedKind.Rollback, $"{parts[0].Record.Id}");
         if (run.CountsRoom) { await RequireRoomAsync(run, targets, parts, mark, hasUndo); }

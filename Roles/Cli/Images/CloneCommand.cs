@@ -106,7 +106,6 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
             throw new OperatorException(ExitCode.Exists, $"no clone was made: there is an image {clone} already");
         }
         await OpenParentAsync(image);
-        if (snapshot.UnsafeBase) { SnapshotText.WarnOfRecovery(parent); }
         model.Parent = new AncestorRecord { Image = image.Id.Value, Snapshot = snapshot.Record.Id };
         foreach (ImageSpec clone in clones.TakeWhile(_ => _failure is null))
         {

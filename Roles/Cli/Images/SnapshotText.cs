@@ -43,9 +43,6 @@ internal static class SnapshotText
         return ExitCode.Ok;
     }
 
-    public static void WarnOfRecovery(ImageSpec snapshot) =>
-        Console.Error.WriteLine($"fastblock: a recovery may have changed '{snapshot}': check the result");
-
     public static void WriteFields(Utf8JsonWriter json, SnapshotStatus status)
     {
         json.WriteNumber("id", status.Record.Id);
@@ -58,6 +55,7 @@ internal static class SnapshotText
         json.WriteNumber("locked_until_ms", status.Record.LockedUntilMs);
         json.WriteBoolean("open", status.Open);
         json.WriteBoolean("before_recovery", status.UnsafeBase);
+        json.WriteBoolean("needs_trust", status.MarkedAt != 0);
         LabelText.Write(json, status.Labels);
     }
 
@@ -68,6 +66,7 @@ internal static class SnapshotText
             .. first, status.Record.Schedule != 0 ? "scheduled" : null, status.Open ? "open" : null,
             status.Record.HeldBy != 0 ? "held by backups" : null,
             status.UnsafeBase ? "before a recovery" : null,
+            status is { UnsafeBase: true, MarkedAt: 0 } ? "trusted" : null,
             status.Locked ? $"locked until {ImageShowCommands.Time(status.Record.LockedUntilMs)}" : null,
         ];
         return string.Join(", ", notes.Where(note => note is not null).DefaultIfEmpty("-"));

@@ -22,7 +22,8 @@ internal static class SnapCommand
     public static ManualCommand Create() => new("snap", "Take, list, schedule, lock and remove snapshots.")
     {
         SnapCreateCommand.Create(isGroup: false), SnapListCommand.OfImage(), CreateRemove(isGroup: false),
-        CreatePurge(isGroup: false), CreateRename(), CreateLock(isGroup: false), ScheduleCommand.Create(),
+        CreatePurge(isGroup: false), CreateRename(), CreateLock(isGroup: false), SnapTrustCommand.Create(),
+        ScheduleCommand.Create(),
     };
 
     public static ManualCommand OfGroup() => new("snap", "Take, list, lock and remove snapshots of a group.")

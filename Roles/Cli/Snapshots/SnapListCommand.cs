@@ -182,5 +182,6 @@ internal static class SnapListCommand
         Locked = parts.Any(one => one.Locked),
         Open = parts.Any(one => one.Open),
         UnsafeBase = parts.Any(one => one.UnsafeBase),
+        MarkedAt = parts.Max(one => one.MarkedAt),
     };
 }

@@ -46,6 +46,7 @@ internal sealed class CloneCommands(MonFacts facts)
             return Refuse(ControlStatus.StatusNotFound, "that snapshot was removed").With(ErrorCode.NoSnapshot);
         }
         string name = Map.FullName(snapshot);
+        if (UnsafeBases.MarkedAt(facts.Store, snapshot) != 0) { return WrongState(RecoveryMark.Refusal(name)); }
         if (parent.AncestorsOf(snapshot.Id).Length >= ClusterLimits.MaxAncestors)
         {
             return WrongState($"{name} has {ClusterLimits.MaxAncestors} ancestors, which is the limit: run 'fastblock "

@@ -119,6 +119,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         Record = snapshot,
         Locked = facts.Locks.IsLocked(snapshot, now),
         UnsafeBase = UnsafeBases.Contain(Map, snapshot),
+        MarkedAt = UnsafeBases.MarkedAt(facts.Store, snapshot),
         Open = open.IsOpen(snapshot),
         Clones = (uint)facts.Map.Clones.CountChildren(new ImageId(snapshot.Image), snapshot.Id),
     };

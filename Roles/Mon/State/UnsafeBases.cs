@@ -1,6 +1,7 @@
-using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.State;
@@ -9,7 +10,20 @@ namespace Fastblock.Roles.Mon.State;
 /// wrong.</summary>
 internal static class UnsafeBases
 {
-    public static bool Contain(ClusterMap map, SnapshotRecord snapshot) =>
-        map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image) && Array.Exists(image.PoolsOf(snapshot.Id),
-            id => map.TryGetPool(id, out PoolInfo? pool) && snapshot.Id < pool.RecoveredAt);
+    public static bool Contain(ClusterMap map, SnapshotRecord snapshot) => LastRecovery(map, snapshot) > snapshot.Id;
+
+    /// <returns>The revision of the recovery whose <see cref="RecoveryMark"/> the snapshot has; 0 = none.</returns>
+    public static ulong MarkedAt(MonStore store, SnapshotRecord snapshot)
+    {
+        ulong revision = LastRecovery(store.Map, snapshot);
+        if (revision <= snapshot.Id) { return 0; }
+        _ = store.LabelsOf(snapshot.Image, snapshot.Id).TryGetValue(RecoveryMark.Label, out string? trusted);
+        return trusted == RecoveryMark.ValueFor(revision) ? 0 : revision;
+    }
+
+    private static ulong LastRecovery(ClusterMap map, SnapshotRecord snapshot)
+    {
+        if (!map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image)) { return 0; }
+        return image.PoolsOf(snapshot.Id).Max(id => map.TryGetPool(id, out PoolInfo? pool) ? pool.RecoveredAt : 0);
+    }
 }

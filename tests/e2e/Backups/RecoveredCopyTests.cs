@@ -28,10 +28,17 @@ public sealed class RecoveredCopyTests
         Assert.Equal(0, rig.Repeat("image export vol/a a.out"));
         rig.Same("vol/b", "a.raw");
         rig.Try("fastblock image export-diff --from-snap s vol/a a.diff").Refused(5, "full backup");
-        rig.Run("fastblock image export vol/a@s s.out 2>&1 | grep 'check the result'");
+        foreach (string use in (string[])["image export vol/a@s s.out", "image clone vol/a@s vol/clone",
+            "snap rollback vol/a@s", "nbd vol/a@s --socket s.sock"])
+        {
+            rig.Try($"fastblock {use}").Refused(5, "'fastblock snap trust vol/a@s'");
+        }
+        rig.Run("fastblock snap trust vol/a@s");
+        rig.Try("fastblock image export vol/a@t t.out").Refused(5, "snap trust");
+        rig.Try("fastblock image export-diff --from-snap s vol/a a.diff").Refused(5, "full backup");
         rig.Run("fastblock image export-diff vol/a@s d/s.diff; fastblock image import-diff d/s.diff vol/c");
         rig.Try("fastblock image check-diff d").Refused(5, "two snapshots of the same name");
         rig.Try("fastblock image import-diff d/t.diff vol/c").Refused(5, "never existed");
-        rig.Run("fastblock snap rollback vol/a@s 2>&1 | grep 'check the result'");
+        rig.Run("fastblock snap rollback vol/a@s");
     }
 }

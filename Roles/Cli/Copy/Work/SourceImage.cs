@@ -1,7 +1,6 @@
 using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Images;
@@ -49,7 +48,6 @@ internal sealed class SourceImage(CopyRun run, CopyImage image, ImageInfo before
             throw new OperatorException(ExitCode.WrongState, $"a recovery may have changed '{earlier}', so the changes "
                 + "since then are unknown: make a full backup of a new snapshot, without --from-snap");
         }
-        if (snapshot is { UnsafeBase: true }) { SnapshotText.WarnOfRecovery(spec); }
         if (keys is null && info.Encryption is not null && info.AncestorsOf(snapshot?.Record.Id ?? 0).Length > 0)
         {
             keys = onlyMaps ? run.Keys : throw new OperatorException(ExitCode.WrongState, $"'{spec}' inherits data "

@@ -110,13 +110,17 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
         ControlReply reply =
             OldMonitor.Explain(find, await _mons.RequestAsync(find, deadlineNanos - _reactor.NowNanos));
         if (reply.Status != ControlStatus.StatusOk) { return (StatusOf(reply.Status), null, reply.Text); }
-        if (reply.SnapshotListResult?.Snapshots is not [{ Record: { Id: > 0 } found }]
+        if (reply.SnapshotListResult?.Snapshots is not [{ Record: { Id: > 0 } found } status]
             || !ImageInfo.IsValidSize(found.SizeBytes))
         {
             return (Errno.Protocol, null, "the monitors sent an invalid snapshot");
         }
-        return await WaitForMapOfAsync(reply, deadlineNanos) ? (Errno.None, found, "")
-            : (Errno.TimedOut, null, "the monitors did not send their map in time");
+        if (!await WaitForMapOfAsync(reply, deadlineNanos))
+        {
+            return (Errno.TimedOut, null, "the monitors did not send their map in time");
+        }
+        return status.MarkedAt == 0 ? (Errno.None, found, "")
+            : (Errno.Busy, null, RecoveryMark.Refusal($"{Map.FullName(image)}@{name}"));
     }
 
     public void Report(GateReport report) => _gates.Add(report);

@@ -153,6 +153,23 @@ public sealed class CloneDecisionTests : SnapFixture
             .Snapshots.Select(one => one.UnsafeBase));
     }
 
+    [Fact]
+    public void A_snapshot_from_before_a_recovery_is_cloned_only_while_it_is_trusted()
+    {
+        for (int recovery = 0; recovery < 2; recovery++)
+        {
+            MonChanges changes = new(Mon.Store);
+            changes.DoubtSnapshots(Image(A).Pool, allMonsKnow: true);
+            Mon.Apply(changes);
+            Refused(Clone($"x{recovery}", A, _gold), StatusWrongState, "snap trust");
+            LabelChangeRequest trust = new() { Image = A, Snapshot = _gold };
+            trust.Set[RecoveryMark.Label] = RecoveryMark.ValueFor(List().Snapshots[0].MarkedAt);
+            Ok(Mon.Do(new() { LabelChange = trust }));
+            Assert.Equal((0UL, true), (List().Snapshots[0].MarkedAt, List().Snapshots[0].UnsafeBase));
+            _ = Make($"x{recovery}", A, _gold);
+        }
+    }
+
     private ControlReply Clone(string name, ulong image, ulong snapshot) => Mon.Do(new()
     {
         ImageCreateShared = new() { Pool = "vol", Name = name, Parent = new() { Image = image, Snapshot = snapshot } },
