@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Osd.Shard;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
@@ -180,8 +181,14 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         AdminNode admin = new(this, "rescuer");
         admin.Start();
         _ = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
-        admin.Stop();
         RecoveredAt = Mons[0].Server!.Store.Map.Pools.Single().RecoveredAt;
+        foreach (TakenSnapshot one in Operator.Live)
+        {
+            LabelChangeRequest trust = new() { Image = one.Volume.Id.Value, Snapshot = one.Id };
+            trust.Set[RecoveryMark.Label] = RecoveryMark.ValueFor(RecoveredAt);
+            _ = admin.Command("snap trust", new ControlRequest { LabelChange = trust });
+        }
+        admin.Stop();
         Require(back is null || back.Id < RecoveredAt, $"{back} is back without a mark");
         if (back is not null) { Do($"{back} is removed again", () => Operator.RemoveAsync(back)); }
         int listed = Mons[0].Server!.Store.Map.Images.Sum(image => image.Snapshots.Count);
