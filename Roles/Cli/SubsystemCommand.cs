@@ -253,7 +253,8 @@ internal static class SubsystemCommand
         }
         ControlReply reply = await session.Calls.TryAsync(request);
         ClusterSession.Require(VolumeAddition.Explain(request, reply), $"'{spec}' was not added");
-        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot, HasLargeBlocks: hasLargeBlocks);
+        NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot,
+            HasLargeBlocks: hasLargeBlocks || image.HasLargeSectors);
         string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id, added.Variant));
         List<string> lines =
         [

@@ -33,6 +33,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     public int Connections { get; set; }
     public string Name => name;
     public long SizeBytes => image.Reader.SizeBytes;
+    public int SectorBytes => image.Reader.Info.SectorBytes;
     public bool IsReadOnly => context.IsReadOnly || image.Snapshot != 0;
 
     public void Submit(ImageIo io)

@@ -15,7 +15,7 @@ public sealed class MirrorTests
     {
         using BackupRig a = new(), b = new();
         a.Run($"""
-            fastblock image create vol/x --size 2M; fastblock image create vol/y --size 1M
+            fastblock image create vol/x --size 2M; fastblock image create vol/y --size 1M --sector-size 4096
             fastblock group create vol/db vol/x vol/y; {Write}
             fastblock repo add safe $PWD/safe --out safe.repo
             fastblock backup plan add vol/db --group --to safe --every 10s --keep last=9
@@ -28,6 +28,7 @@ public sealed class MirrorTests
         UntilFollows(b);
         b.Run("fastblock mirror test vol/db; fastblock image ls vol | grep 'y .*standby'");
         Assert.Equal(SumOf(a, "vol/$x"), SumOf(b, "vol/try-$x"));
+        b.Run("fastblock image info vol/try-y | grep 'sectors: *4096'");
         Assert.Contains("standby of a mirror", b.Try("fastblock image export vol/x x").Error, StringComparison.Ordinal);
 
         a.Run($"fastblock image resize vol/y --size 3M; {Write}");

@@ -39,14 +39,14 @@ public sealed class ForeignDiskTests : IDisposable
             RequireWholeOrError($"d.{ending}", $"raw.{ending}");
             RequireWholeOrError($"d.qcow2.{ending}", "qcow2");
             byte[] file = BytesOf($"d.{ending}");
-            FormatBench.Same(file, _bench.Read("raw", file, [])[..file.Length]);
+            FormatBench.Same(file, _bench.ReadRaw(file, DiskSize.InSectors(file.Length))[..file.Length]);
             FormatBench.Same([.. _disk, .. _disk], Read($"raw.{ending}", [.. file, .. file]));
             FormatBench.Refused("damaged", () => Read($"raw.{ending}", [.. file, 7, .. file[1..]]));
             file[file.Length / 2] ^= 1;
             FormatBench.Refused("damaged", () => Read($"raw.{ending}", file));
         }
         FormatBench.Same(_disk, Read("P.IMG.ZST"));
-        FormatBench.Same([1, 2, 3, .. new byte[509]], Read("odd.gz"));
+        Refused("odd.gz", "ends within a sector");
         Refused("twice.gz", "packed twice");
         Refused("plain.gz", "is not packed");
     }
@@ -131,6 +131,26 @@ public sealed class ForeignDiskTests : IDisposable
         Refused("sum.ova", "manifest");
     }
 
+    [Needs("qemu-img")]
+    public void A_VHDX_with_large_sectors_comes_whole_or_not_at_all_and_tells_them()
+    {
+        Run("truncate -s 5M d; to vhdx d.vhdx -o block_size=1M");
+        byte[] file = BytesOf("d.vhdx");
+
+        // QEMU writes the logical and the physical size side by side, and no checksum covers them.
+        int sectorsAt = file.AsSpan(1 << 20).IndexOf("\0\u0002\0\0\0\u0002\0\0"u8) + (1 << 20);
+        file[sectorsAt + 1] = file[sectorsAt + 5] = 0x10;
+        using (InputFile input = _bench.Input(file))
+        {
+            IDiskReader reader = DiskFormats.Open(input, "vhdx");
+            Assert.Equal(4096, DiskSectors.Of(input, reader));
+            FormatBench.Same(BytesOf("d"), _bench.Read(reader, BytesOf("d")[..4096], from: 4096));
+        }
+        FormatBench.Refused("cut off", () => Read("vhdx", file[..(9 << 20)]));
+        file[(64 << 10) + 100] = file[(128 << 10) + 100] = 1;
+        FormatBench.Refused("wrong checksums", () => Read("vhdx", file));
+    }
+
     [Needs("qemu-img", "qemu-nbd")]
     public void A_file_that_needs_another_is_refused()
     {
@@ -183,7 +203,7 @@ public sealed class ForeignDiskTests : IDisposable
     {
         File.WriteAllBytes(_bench.PathOf("x.raw"), Encoding.Latin1.GetBytes(contents));
         Refused("x.raw", $"looks like {kind}");
-        FormatBench.Same(BytesOf("x.raw"), Read("raw", BytesOf("x.raw"))[..contents.Length]);
+        FormatBench.Same(BytesOf("x.raw"), _bench.ReadRaw(BytesOf("x.raw"), statedBytes: 512)[..contents.Length]);
         File.WriteAllBytes(_bench.PathOf("export.raw"), Encoding.Latin1.GetBytes(contents.PadRight(4096)));
         using InputFile export = InputFile.Open(_bench.PathOf("export.raw"));
         Assert.Equal(4096, DiskFormats.Open(export, format: null).SizeBytes);

@@ -49,6 +49,12 @@ internal static class CopyOptions
         HelpName = "SNAP",
     };
 
+    public static readonly Option<bool> TrustBase = new("--trust-base")
+    {
+        Description = "Accept a base for which only its name vouches, as with diffs of rbd. A wrong one gives a "
+            + "corrupt disk.",
+    };
+
     public static readonly Option<bool> Plain = new("--plain")
     {
         Description = "For an encrypted image: the file or the copy is plain text.",
@@ -61,7 +67,7 @@ internal static class CopyOptions
 
     public static readonly Option<string?> DataKeyFile = new("--data-key")
     {
-        Description = "The file was exported with --ciphertext: decrypt it with this key from 'image key export'.",
+        Description = "The file is ciphertext: decrypt it with this key from 'image key export'.",
         HelpName = "FILE",
     };
 
