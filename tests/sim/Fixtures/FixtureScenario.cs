@@ -22,7 +22,7 @@ namespace Fastblock.Tests.Sim.Fixtures;
 
 /// <summary>
 /// Devices that some version of the product has left behind, as files: this version must start on them, give out what
-/// they hold, take new data, get keys, start again, and switch them to writing once. Or such a file is made: a cluster
+/// they hold, take new data, start again, and switch them to writing once. Or such a file is made: a cluster
 /// gets keys, the records of <see cref="FixtureRecords"/> and <see cref="FixtureFamily"/>, data and marks of lost
 /// blocks. Its pool splits, its first device grows, and it loses its power.
 /// <para>A file, compressed: a line, the cluster's uuid, then for each machine its name, its device's uuid and id, and
@@ -30,10 +30,7 @@ namespace Fastblock.Tests.Sim.Fixtures;
 /// </summary>
 internal sealed class FixtureScenario : ClusterScenario
 {
-    /// <summary>First line of a file with nothing but a pool and one image, as the first release knows them.</summary>
-    private const string PlainLine = "fastblock devices 1";
-
-    /// <summary>First line of a file that also has keys and <see cref="FixtureRecords"/>.</summary>
+    /// <summary>First line of a file with a pool, an image, keys and <see cref="FixtureRecords"/>.</summary>
     private const string RecordsLine = "fastblock devices 2";
 
     /// <summary>First line of a file that also has <see cref="FixtureFamily"/>, a split and a grown device.</summary>
@@ -88,14 +85,14 @@ internal sealed class FixtureScenario : ClusterScenario
             Make();
             return;
         }
-        bool isPlain = Load();
+        Load();
         bool[] wroteOnce = [.. Osds.Select(HasNewFormat)];
-        if (!isPlain) { _admin.Use(); }
+        _admin.Use();
         StartAll();
         Do(client => client.CheckFirst());
         if (_hasFamily) { RequireFormats(); }
         Do(client => client.WriteMore());
-        if (isPlain) { RequireKeys(); } else { CheckRecords(); }
+        CheckRecords();
         CutAllPower();
         StartAll();
         Do(client => client.CheckMore());
@@ -322,12 +319,11 @@ internal sealed class FixtureScenario : ClusterScenario
         writer.Write(-1);
     }
 
-    /// <returns>True if the cluster has no keys and no further records.</returns>
-    private bool Load()
+    private void Load()
     {
         using var reader = new BinaryReader(new GZipStream(File.OpenRead(_path), CompressionMode.Decompress));
         string line = reader.ReadString();
-        Require(line is PlainLine or RecordsLine or FirstLine, "the file begins with something else");
+        Require(line is RecordsLine or FirstLine, "the file begins with something else");
         _hasFamily = line == FirstLine;
         if (_hasFamily) { Osds[0].Grow(2 * Osds[0].DiskBytes); }
         ClusterUuid = ReadUuid(reader);
@@ -341,7 +337,6 @@ internal sealed class FixtureScenario : ClusterScenario
             (Guid device, uint id) = Load(reader, osd.Host);
             osd.AdoptDevice(device, id);
         }
-        return line == PlainLine;
     }
 
     private static (Guid Device, uint Id) Load(BinaryReader reader, SimHost host)
