@@ -62,7 +62,10 @@ internal static class ImageOwnerCommands
             "fastblock image fence vol/shared --writer host2 --for 10m",
             "fastblock image fence vol/demo --instance 6fa459ea-ee8a-4ca4-894e-db77e160355e");
         fence.Arguments.Add(fenced);
-        foreach (Option option in (Option[])[instance, Writer, time, host, client, Force]) { fence.Options.Add(option); }
+        foreach (Option option in (Option[])[instance, Writer, time, host, client, Force])
+        {
+            fence.Options.Add(option);
+        }
         yield return fence.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(fenced));

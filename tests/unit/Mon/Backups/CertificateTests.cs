@@ -6,7 +6,7 @@ using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Tests.Integration;
-using Fastblock.Tests.Unit.Cli;
+using Fastblock.Tests.Unit.Kit;
 using Google.Protobuf;
 using Xunit;
 
