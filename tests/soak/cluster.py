@@ -167,7 +167,8 @@ class Cluster:
     def start_nbd(self, name, image, *options):
         """An export on a unix socket; returns the URI."""
         sock = self.path(name + ".sock")
-        self.start(name, "nbd", image, "--listen", sock, "--take-over", "--metrics", f"{self.address(name)}:0", *options)
+        self.start(name, "nbd", image, "--listen", sock, "--take-over", "--metrics", f"{self.address(name)}:0",
+                   *options)
         self.until(lambda: os.path.exists(sock), f"the export of {image}")
         return f"nbd+unix:///{image}?socket={sock}"
 

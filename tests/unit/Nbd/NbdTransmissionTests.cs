@@ -240,7 +240,7 @@ public sealed class NbdTransmissionTests
     [Fact]
     public void A_client_that_does_not_read_keeps_a_bounded_amount_of_memory()
     {
-        NbdBench bench = new();
+        NbdBench bench = new(seat: new WriterSeat(2)); // or the handshake of the other would wait
         FakeStream stream = bench.Ready();
         for (int i = 0; i < 4; i++) { Write(stream, (ulong)(1000 + i), i * (8L << 20), new byte[8 << 20]); }
         bench.Pump(1100);

@@ -88,7 +88,8 @@ public sealed class AllExportsTests : IDisposable
         {
             Assert.NotEqual(0, Write(image).Code);
         }
-        Stop("another connection has written", "attached to host h1", "volume of subsystem", "is owned by", "does not get vol/e");
+        Stop("another connection has written", "attached to host h1", "volume of subsystem", "is owned by",
+            "does not get vol/e");
 
         Run("image create vol/r --size 1M");
         Run($"auth add tool --read vol/r --write vol/e --write vol/b --out {PathOf("tool.key")}");

@@ -38,7 +38,7 @@ public sealed class NbdAccessTests
     }
 
     [Theory]
-    [InlineData("--listen 0.0.0.0:0", "give --tls-dir, or --trust-network")]
+    [InlineData("--listen 192.0.2.1:0", "give --tls-dir, or --trust-network")]
     [InlineData("--tls off", "give --trust-network")]
     [InlineData("--tls require", "needs a folder with keys")]
     [InlineData("--trust-network 10.0.0.1", "is not a network")]
@@ -46,7 +46,7 @@ public sealed class NbdAccessTests
     [InlineData("--socket s --socket-group no-such-group", "has no group")]
     [InlineData("--writing-connections 0", "must be 1 to 256")]
     public void Wrong_options_are_refused_before_anything_is_opened(string options, string remedy) =>
-        Shell.Fastblock(["nbd", "vol/x", .. options.Split(' ')]).Refused(2, remedy);
+        StartAlone(options.Split(' ')).Refused(2, remedy);
 
     [Fact]
     public void An_unknown_mode_of_tls_in_the_file_stops_only_the_NBD_server()
@@ -54,9 +54,13 @@ public sealed class NbdAccessTests
         using TempDirectory folder = new();
         string file = folder.File("fastblock.toml");
         File.WriteAllText(file, "[nbd]\ntls = \"auto\"\n");
-        Shell.Fastblock("nbd", "vol/x", "--config", file).Refused(2, "not 'auto': remove it");
+        StartAlone("--config", file).Refused(2, "not 'auto': remove it");
         Assert.Empty(ConfigReader.Read(File.ReadAllBytes(file)).Mistakes);
     }
+
+    /// <summary>Runs a server that has no cluster.</summary>
+    private static CommandResult StartAlone(params string[] options) => Shell.Fastblock(
+        ["nbd", "vol/x", "--mon", $"127.0.0.1:{TestPorts.Next()}", "--listen", "127.0.0.1:0", .. options]);
 
     /// <summary>Serves in a folder that every user may enter.</summary>
     private static NbdServerProcess Serve(VstartCluster cluster, params string[] options)
