@@ -31,4 +31,8 @@ internal enum MessageFlags : byte
     /// <summary>Append: the leader has a majority without the receiver, which may therefore refuse entries before its
     /// room is used up. Set and read by the host.</summary>
     Spare = 64,
+
+    /// <summary>Vote and pre-vote requests: the candidate has met a doubtful vote. Their replies: the vote is doubtful;
+    /// with Reject, the sender abstains. Older versions ignore it.</summary>
+    Doubt = 128,
 }

@@ -28,11 +28,11 @@ internal sealed class Progress
     /// <summary>True if the member votes in the configuration in force, in either set of a joint one.</summary>
     public bool IsVoter { get; set; }
 
-    /// <summary>True if the member granted its vote in this node's last campaign.</summary>
-    public bool HasVoted { get; set; }
+    /// <summary>The member's answer in this node's last campaign.</summary>
+    public Ballot Vote { get; set; }
 
-    /// <summary>True if the member granted its pre-vote in the current round.</summary>
-    public bool HasPreVoted { get; set; }
+    /// <summary>Its answer in the current round of pre-votes.</summary>
+    public Ballot PreVote { get; set; }
 
     public ProgressState State { get; private set; }
 

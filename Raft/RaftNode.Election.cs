@@ -70,7 +70,7 @@ internal sealed partial class RaftNode
     }
 
     private bool MayCampaign =>
-        !_isRetiring && !_needsState && !_lostLog && _voteFloor == default && (_members.IsVoter(_self) || IsNotOutYet);
+        !_isRetiring && !IsIncomplete && (_members.IsVoter(_self) || IsNotOutYet);
 
     /// <summary>True while the entry that removes this voter is not known to be committed. This voter's log may be the
     /// only one that is long enough. So it campaigns without counting itself, and steps aside once the entry is
@@ -193,7 +193,8 @@ internal sealed partial class RaftNode
         ForgetLeader(effects);
         _takesLateVotes = _role == RaftRole.Candidate || (_role == RaftRole.PreCandidate && _takesLateVotes);
         _role = RaftRole.PreCandidate;
-        foreach (Progress peer in _peers) { peer.HasPreVoted = false; }
+        MessageFlags doubts = FlagOfDoubts();
+        foreach (Progress peer in _peers) { peer.PreVote = Ballot.None; }
         _checking = false;
         _deadline = now + (_electionTimeout / 4) + _prng.Between(0, _electionTimeout / 2);
         if (now < _hurriesUntil) { _deadline = now + HurryNanos; }
@@ -202,7 +203,7 @@ internal sealed partial class RaftNode
             Campaign(transfer: false, now, effects);
             return;
         }
-        AskForVotes(MessageKind.PreVoteRequest, _term.Next, MessageFlags.None, effects);
+        AskForVotes(MessageKind.PreVoteRequest, _term.Next, doubts, effects);
     }
 
     private void Campaign(bool transfer, long now, Effects effects)
@@ -211,14 +212,15 @@ internal sealed partial class RaftNode
         _role = RaftRole.Candidate;
         _term = _term.Next;
         _vote = _self;
-        foreach (Progress peer in _peers) { peer.HasVoted = false; }
+        foreach (Progress peer in _peers) { peer.Vote = Ballot.None; }
         _matched = default;
         SaveHardState(now, effects);
         _checking = false;
         _deadline = now + (_electionTimeout / 2) + _prng.Between(0, _electionTimeout / 2);
         effects.LeadershipChanged = true;
         // Held until this node's own vote is durable, like every message of the new term.
-        AskForVotes(MessageKind.VoteRequest, _term, transfer ? MessageFlags.Transfer : MessageFlags.None, effects);
+        MessageFlags flags = transfer ? MessageFlags.Transfer : MessageFlags.None;
+        AskForVotes(MessageKind.VoteRequest, _term, flags | FlagOfDoubts(), effects);
         // only when sabotaged: otherwise nothing is durable immediately
         if (IsHardStateDurable) { CountVotes(now, effects); }
     }
@@ -255,7 +257,7 @@ internal sealed partial class RaftNode
         }
         // A vote that is forgotten in a crash could be cast twice, so Send holds the reply until the vote is durable.
         RaftMessage reply = Message(MessageKind.VoteReply, request.From);
-        reply.Flags = granted ? MessageFlags.None : MessageFlags.Reject;
+        reply.Flags = FlagsOfVote(in request, granted);
         Send(in reply, effects);
     }
 
@@ -264,21 +266,27 @@ internal sealed partial class RaftNode
         bool granted = request.Term > _term && MayVoteFor(in request);
         RaftMessage reply = Message(MessageKind.PreVoteReply, request.From);
         reply.Term = granted ? request.Term : _term; // a refusal carries this node's term, a grant the requested one
-        reply.Flags = granted ? MessageFlags.None : MessageFlags.Reject;
+        reply.Flags = FlagsOfVote(in request, granted);
+        // The candidate would drop an abstention from an older term.
+        bool abstains = BallotOf(in reply) == Ballot.Abstained;
+        if (abstains && request.Term > _term) { reply.Term = TermOfCandidate(in request); }
         Send(in reply, effects);
     }
 
     private void OnPreVoteReply(in RaftMessage reply, long now, Effects effects)
     {
-        if (_role != RaftRole.PreCandidate || reply.Is(MessageFlags.Reject) || reply.Term != _term.Next) { return; }
-        _peers[PeerIndex(reply.From)].HasPreVoted = true;
+        Ballot ballot = BallotOf(in reply);
+        if (_role != RaftRole.PreCandidate || ballot == Ballot.None) { return; }
+        if (ballot != Ballot.Abstained && reply.Term != _term.Next) { return; }
+        _peers[PeerIndex(reply.From)].PreVote = ballot;
         if (Wins(preVote: true)) { Campaign(transfer: false, now, effects); }
     }
 
     private void OnVoteReply(in RaftMessage reply, long now, Effects effects)
     {
-        if (!TakesVotes || reply.Is(MessageFlags.Reject)) { return; }
-        _peers[PeerIndex(reply.From)].HasVoted = true;
+        Ballot ballot = BallotOf(in reply);
+        if (!TakesVotes || ballot == Ballot.None) { return; }
+        _peers[PeerIndex(reply.From)].Vote = ballot;
         CountVotes(now, effects);
     }
 
@@ -320,17 +328,17 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>True if the configuration's majority has granted its vote, this node included.</summary>
+    /// <summary>True if the configuration's majority has granted its vote, this node included, and no doubt
+    /// stands against that.</summary>
     private bool Wins(bool preVote)
     {
         ReadOnlySpan<NodeId> all = _members.All;
         Span<long> values = stackalloc long[all.Length];
-        int next = 0;
         for (int i = 0; i < all.Length; i++)
         {
-            Progress? peer = all[i] == _self ? null : _peers[next++];
-            values[i] = peer is null || (preVote ? peer.HasPreVoted : peer.HasVoted) ? 1 : 0;
+            values[i] = BallotOf(all[i], preVote) is Ballot.Granted or Ballot.Doubtful ? 1 : 0;
         }
-        return MajorityOf(values, own: 1, SabotageKind.ElectByIncomingOnly) > 0;
+        return MajorityOf(values, own: 1, SabotageKind.ElectByIncomingOnly) > 0
+            && OutweighsDoubts(_members.Voters, preVote) && OutweighsDoubts(_members.Outgoing, preVote);
     }
 }

@@ -48,7 +48,7 @@ internal sealed partial class RaftNode
     /// <summary>True if a permit would help, and lose nothing: every majority needs this node and another one, and the
     /// device has all that this node knows.</summary>
     public bool MayGoAlone => MayCampaign && !_isSuspended && IsHardStateDurable && SharesEveryMajority
-        && (IsLeader ? !IsGoingAlone : _durable == _log.LastIndex);
+        && (IsLeader ? !IsGoingAlone : _durable == _log.LastIndex) && !AwaitsPartner();
 
     /// <summary>True if each set of voters has this node and at most one other, and some set has another. The
     /// outgoing set is enough if this node knows that no log has left it.</summary>

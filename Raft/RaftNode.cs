@@ -72,6 +72,7 @@ internal sealed partial class RaftNode
             Reached.Mark("raft: term taken from the log");
             (_term, _vote) = (_log.LastTerm, NodeId.None);
         }
+        BeginDoubt(start.Doubt);
         _commit = LogIndex.Max(start.Commit, _log.BaseIndex);
         _durable = _log.LastIndex;
         _preferred = start.Preferred;
@@ -314,10 +315,11 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>Drops the vote floor once the durable log reaches it.</summary>
+    /// <summary>Drops the vote floor and the doubt once the durable log reaches their ends.</summary>
     private void DropReachedFloor()
     {
         if (_voteFloor != default && DurableEnd >= _voteFloor) { _voteFloor = default; }
+        if (IsInDoubt && DurableEnd >= _doubtedEnd) { _doubtedEnd = default; }
     }
 
     /// <summary>Prepares for a state from the leader, which will replace the one here. Until

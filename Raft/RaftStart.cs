@@ -35,6 +35,9 @@ internal sealed record RaftStart
     /// <summary>True if <see cref="VoteFloor"/> covers what was lost, so that the node votes all the same.</summary>
     public bool KnowsEnd { get; init; }
 
+    /// <summary>What the node may have promised in tails of its log that were cut off.</summary>
+    public Doubt Doubt { get; init; }
+
     /// <summary>Returns the start of a replica that is created to join a group, perhaps under the number of an
     /// earlier member. It must ignore leaders from before its predecessor was removed. It may vote only for logs that
     /// hold everything that its predecessor may have acknowledged. All of this must be durable before the replica takes

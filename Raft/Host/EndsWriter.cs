@@ -79,7 +79,8 @@ internal sealed class EndsWriter(DiskLog log, KvStore kv)
         Span<byte> value = stackalloc byte[EndRecord.SizeBytes];
         LogEnd end = LogEnd.Max(group.VoteEnd, new LogEnd(group.LastTerm, group.LastIndex));
         new EndRecord(group.Id, group.Config.Incarnation, end).Write(value);
-        bool fits = _batch.TryPut(EndRecord.Key, value);
+        // A gap could take the record of a doubt, and leave an end that does not cover it.
+        bool fits = group.IsInDoubt || _batch.TryPut(EndRecord.Key, value);
         if (NeedsCommitMark(group))
         {
             GroupRecords.EncodeCommit(value, group.Config.Incarnation, group.KnownCommit);

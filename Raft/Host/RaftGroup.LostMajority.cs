@@ -17,7 +17,7 @@ internal sealed partial class RaftGroup
 
     public Term LastTerm => _node.Log.LastTerm;
 
-    /// <summary>Suspends the replica: from now on it sends nothing and ignores all messages.</summary>
+    /// <summary>Suspends the replica: from now on it ignores all messages, and its host abstains for it.</summary>
     public void Suspend()
     {
         if (_isClosed || _node.IsSuspended) { return; }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Raft.Host.Records;
 using Fastblock.Raft.Host.Wire;
 
 namespace Fastblock.Raft.Host;
@@ -278,6 +279,16 @@ internal sealed partial class RaftGroup
             if (_peers[i].Link.Id == id) { return i; }
         }
         return -1;
+    }
+
+    /// <summary>True if another device answers under a member's number, or the operator has given the member up.
+    /// </summary>
+    private bool IsGone(NodeId id)
+    {
+        if (IndexOf(id) is not (>= 0 and int at)) { return false; }
+        GroupPeer peer = _peers[at];
+        bool isReplaced = peer.Link.IsUp && !peer.IsReachable;
+        return isReplaced || _host.IsGivenUp?.Invoke(Id, new GroupMember(id, peer.Instance)) is true;
     }
 
     /// <summary>True if a message may be let in. A member is exactly the device that the configuration names. This

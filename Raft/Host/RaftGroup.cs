@@ -58,7 +58,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
             MaxUncommittedEntries = options.MaxUncommittedEntries,
         };
         // The current time: a restarted voter's silence must not begin before its process does.
-        _node = new RaftNode(raft, start, host.Prng.Fork(), host.Reactor.Clock.NowNanos, this);
+        _node = new RaftNode(raft, start, host.Prng.Fork(), host.Reactor.Clock.NowNanos, this) { IsGone = IsGone };
         _node.SetElectionTimeout(host.ElectionTimeoutNanos, host.Reactor.NowNanos);
         Voters = new VoterRoom(host, this, _node);
         (_savedMembers, _savingMembers) = (savedMembers, savedMembers);
@@ -100,6 +100,9 @@ internal sealed partial class RaftGroup : IHeartbeatView
     /// <summary>True if the log lost acknowledged entries of this replica. Until it has received the whole state, it
     /// acknowledges nothing, and votes only if it knows where its log ended. Durable.</summary>
     public bool IsCorrupted => _isCorrupted;
+
+    /// <inheritdoc cref="RaftNode.IsInDoubt"/>
+    public bool IsInDoubt => _node.IsInDoubt;
 
     /// <summary>Number of messages that only corruption or a bug can explain.</summary>
     public long Violations { get; private set; }

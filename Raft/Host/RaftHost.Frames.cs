@@ -54,10 +54,15 @@ internal sealed partial class RaftHost
             {
                 return false;
             }
-            // Unknown groups are normal, and get no answer: this node may lag behind the map, or have lost the group.
-            if (FindGroup(id) is not { } group || group.Config.Incarnation != incarnation) { continue; }
             message.From = link.Id;
             message.To = Options.Self;
+            // Unknown groups are normal: this node may lag behind the map, or have lost the group. Only a candidate
+            // that would wait for this node gets an answer.
+            if (FindGroup(id) is not { IsSuspended: false } group || group.Config.Incarnation != incarnation)
+            {
+                if (RaftNode.TryAbstain(in message, out RaftMessage reply)) { link.Send(id, incarnation, in reply); }
+                continue;
+            }
             group.OnMessage(link, in message, _entries.AsSpan(0, message.EntryCount), in reader, frame.Payload, now);
         }
         return reader.IsComplete;

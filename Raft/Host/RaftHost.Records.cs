@@ -149,10 +149,13 @@ internal sealed partial class RaftHost
 
     /// <summary>Marks every group that lost entries, as found by the log's replay, and only then acknowledges the
     /// damage in the log. From the next start on, only groups that were not repaired count as damaged. A crash in
-    /// between only repeats the step. Call it before groups are opened or created.</summary>
+    /// between only repeats the step. Stores the doubts about a cut tail in the same way. Call it before groups are
+    /// opened or created.</summary>
     /// <returns>None, or the log's failure.</returns>
     public async ReactorTask<Errno> SettleDamageAsync()
     {
+        Errno doubted = await SettleCutTailAsync();
+        if (doubted != Errno.None) { return doubted; }
         ulong highest = 0;
         foreach (StoredGroup stored in _stored)
         {

@@ -228,6 +228,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             LostLog = stored.LostLog,
             KnowsEnd = stored.KnowsEnd,
             VoteFloor = stored.VoteFloor,
+            Doubt = stored.Doubt,
         };
         group = new RaftGroup(this, id, config, machine, start, applied, stored.MembersIndex);
         group.Load(_replay);
@@ -251,7 +252,8 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         _batch.Clear();
         bool fits = _batch.TryDelete(GroupRecords.ConfigKey(id)) && _batch.TryDelete(GroupRecords.HardStateKey(id)) &&
             _batch.TryDelete(GroupRecords.RecoveryKey(id)) && _batch.TryDelete(GroupRecords.CommitKey(id)) &&
-            _batch.TryDelete(GroupRecords.SuspendedKey(id)) && _batch.TryDelete(GroupRecords.NextKey(id));
+            _batch.TryDelete(GroupRecords.SuspendedKey(id)) && _batch.TryDelete(GroupRecords.NextKey(id)) &&
+            _batch.TryDelete(GroupRecords.DoubtKey(id));
         Invariant.Require(fits);
         // The records may stay for lack of room. Without the log they are no group, and a new one overwrites them.
         _ = Kv.Commit(_batch, listener: null, out _);
@@ -413,6 +415,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             _stored.Add(
                 new StoredGroup(id, config, members, since, recovery.IsIncomplete || lost, lost, recovery.VoteFloor)
                 {
+                    Doubt = ReadDoubt(id, incarnation),
                     IsSuspended = isSuspended,
                     RefoundedAt = refoundedAt,
                 });

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Raft.Host.Records;
 using Fastblock.Storage.Log;
+using Fastblock.Storage.Log.Records;
 
 namespace Fastblock.Raft.Host;
 
@@ -35,6 +36,10 @@ internal sealed class RaftReplay : IReplaySink
     public IReadOnlyList<LogCorruption> Corruptions => _corruptions;
 
     public ReplayedEnds Ends { get; } = new();
+
+    public ReplayedTail Tail { get; } = new();
+
+    public void OnCutRecord(in LogRecord record) => Tail.OnRecord(in record);
 
     public void OnKv(ReadOnlySpan<byte> operations, ulong batch) => Ends.OnKv(operations, batch);
 

@@ -16,4 +16,7 @@ internal enum SuperblockFlags : uint
 
     /// <summary>An OSD has opened the shard for the first time, and has not chosen its format yet.</summary>
     FormatOpen = 4,
+
+    /// <summary>An opening has cut off a tail with records, and the doubts about them are not stored yet.</summary>
+    TailCut = 8,
 }

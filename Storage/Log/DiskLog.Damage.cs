@@ -23,6 +23,31 @@ internal sealed partial class DiskLog
     /// has left its damage unacknowledged: a lost tail cannot be found twice.</summary>
     public ulong LastLostBatch { get; internal set; }
 
+    /// <summary>True if a tail with records was cut off, in this opening or an earlier one, and that is not
+    /// acknowledged yet.</summary>
+    public bool HasCutTail => (_layout.Superblock.Flags & SuperblockFlags.TailCut) != 0;
+
+    /// <summary>True if <see cref="IReplaySink.OnCutRecord"/> has got all records of that tail.</summary>
+    public bool IsCutTailKnown { get; internal set; }
+
+    /// <summary>Last batch of the tail that this opening has cut off; 0 = none.</summary>
+    public ulong LastCutBatch { get; internal set; }
+
+    /// <summary>Removes the mark of a cut tail, after the owners have logged what it means for them.</summary>
+    /// <returns>None, or Io.</returns>
+    public async ReactorTask<Errno> AcknowledgeCutTailAsync()
+    {
+        ulong last = LastSequence;
+        Errno status = await WaitDurableAsync(last);
+        if (status is not Errno.None) { return status; }
+        // Their records end the log. Without this proof, the next opening could cut them off in turn.
+        return await _layout.UpdateAsync(old => old with
+        {
+            Flags = old.Flags & ~SuperblockFlags.TailCut,
+            DurableBatch = Math.Max(old.DurableBatch, last),
+        });
+    }
+
     /// <summary>Acknowledges the damage, after the owners have durably noted which groups are affected. The gaps are
     /// remembered in the log, and then the mark on the device is removed, so that only new gaps count. After a crash
     /// in between the acknowledgement is simply repeated.</summary>

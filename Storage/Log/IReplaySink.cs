@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Storage.Log.Records;
 
 namespace Fastblock.Storage.Log;
 
@@ -17,6 +18,9 @@ internal interface IReplaySink
     /// <summary>Shows a key-value record with the number of its batch, for items whose place in the log
     /// matters.</summary>
     void OnKv(ReadOnlySpan<byte> operations, ulong batch) { }
+
+    /// <summary>Shows a record behind the end of the log. It is not replayed, but may have been durable once.</summary>
+    void OnCutRecord(in LogRecord record) { }
 
     /// <summary>Called for damaged records that had been durable. Lost records are not replayed. The affected groups
     /// must not vote or acknowledge before a majority has supplied them.</summary>

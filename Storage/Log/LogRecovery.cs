@@ -12,7 +12,8 @@ namespace Fastblock.Storage.Log;
 /// <summary>Replays a log. Follows the chain from the oldest segment to its end. The end is where the next batch of
 /// the chain is missing or incomplete. That is the torn tail of a power cut, unless there is proof that the batch had
 /// been durable: a later batch or the superblock says so, or the device reports a read error. Then it is damage,
-/// which is reported, and the replay continues with the next batch that belongs to the log.
+/// which is reported, and the replay continues with the next batch that belongs to the log. A tail may have been
+/// durable without any proof, so its traces are reported, too (<see cref="CutTail"/>).
 /// <para>Nothing is written before the end is found. Then everything that was read is made durable: if only the process
 /// died, it may still be in a volatile cache. The superblock starts a new generation that begins at that end. Older
 /// batches from there on are a stale tail, and are never taken for the log again.</para></summary>
@@ -45,6 +46,9 @@ internal sealed class LogRecovery : IDisposable
 
     /// <summary>True if the current batch has a hashed payload that cannot be read.</summary>
     private bool _isTailUnreadable;
+
+    /// <summary>What the last search has seen from the current place on; null = the replay has moved since.</summary>
+    private CutTail? _cut;
 
     /// <summary>A later batch that belongs to the log.</summary>
     private readonly record struct Later(bool Found, ulong Segment, int Offset, BatchHeader Header);
@@ -82,6 +86,7 @@ internal sealed class LogRecovery : IDisposable
             // Damage found by an earlier opening, and not acknowledged since.
             _sink.OnCorruption(new LogCorruption(LogCorruptionKind.LostBatches, null, 0, 0, 0, _superblock.LogOffset));
         }
+        SuperblockFlags cut = ReportCutTail();
         if (readOnly)
         {
             _log.OnRecovered(_superblock.StartSegment, _segment, _offset, _expected, _chain, _superblock.Generation);
@@ -97,7 +102,7 @@ internal sealed class LogRecovery : IDisposable
             GenerationFirstBatch = first,
             DurableBatch = first - 1,
             SealBatch = 0, // the next batch may have its number, and records
-            Flags = (old.Flags & ~SuperblockFlags.CleanEnd)
+            Flags = (old.Flags & ~SuperblockFlags.CleanEnd) | cut
                 | (lost ? SuperblockFlags.LogDamaged : SuperblockFlags.None),
         });
         // Writes both pairs: if the newer one is lost, the older one must not lead back to before this opening.
@@ -115,6 +120,17 @@ internal sealed class LogRecovery : IDisposable
     {
         _loader.Dispose();
         _tail.Dispose();
+    }
+
+    /// <returns>The mark that has to be durable before the tail becomes stale.</returns>
+    private SuperblockFlags ReportCutTail()
+    {
+        // The tail that an earlier opening has cut off is overwritten by now.
+        _log.IsCutTailKnown = !_log.HasCutTail || Sabotage.Is(SabotageKind.InterruptedCutForgotten);
+        if (_cut is null || _cut.IsEmpty) { return SuperblockFlags.None; }
+        _log.IsCutTailKnown &= _cut.ShowTo(_sink);
+        _log.LastCutBatch = _cut.LastBatch;
+        return SuperblockFlags.TailCut;
     }
 
     /// <summary>Takes the next batch, or finds the way around damage.</summary>
@@ -342,15 +358,19 @@ internal sealed class LogRecovery : IDisposable
     private async ReactorTask<Later> FindLaterAsync()
     {
         _unproven.Clear();
+        _cut = new CutTail(_layout, _expected, _chain);
+        Func<BatchHeader, bool> isOfGeneration = batch => IsOfGeneration(in batch);
         // Writes that were in flight together with a durable batch may not know of it. The next one does.
         long reach = (2L * _log.Options.MaxWritesInFlight * _log.Options.MaxWriteBytes) + (2L * _segmentBytes);
         ulong end = Math.Min(EndSegment, _segment + (ulong)(reach / _segmentBytes) + 1);
         for (ulong segment = _segment; segment < end; segment++)
         {
             SegmentImage image = await _loader.LoadAsync(segment);
-            for (int offset = segment == _segment ? _offset + Units.BlockBytes
-                : 0; offset < _segmentBytes; offset += Units.BlockBytes)
+            int start = segment == _segment ? _offset : 0;
+            for (int offset = start; offset < _segmentBytes; offset += Units.BlockBytes)
             {
+                _cut.Look(image, offset, isOfGeneration, mayBeFirst: offset == start && segment <= _segment + 1);
+                if (segment == _segment && offset == _offset) { continue; }
                 bool candidate = image.TryReadBatch(offset, _layout.Label.Device, _layout.Shard, out BatchHeader header)
                     && header.Sequence > _expected && IsOfGeneration(in header);
                 if (!candidate) { continue; }
@@ -442,6 +462,7 @@ internal sealed class LogRecovery : IDisposable
             records = records[bytes..];
         }
         _log.Echoes.Keep(header.Sequence, image.Span(_offset, BatchHeader.SizeBytes + header.RecordBytes));
+        _cut = null;
         _expected++;
         _chain = header.Checksum;
         _generation = header.Generation;

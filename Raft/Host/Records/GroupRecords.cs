@@ -25,6 +25,8 @@ using Fastblock.Raft.Host.Wire;
 //                                  Version 1, still read: u8 version 1, u8 lost (0 or 1), 6 reserved, u64 incarnation;
 //                                  or u8 version 1, u8 2, 6 reserved, u64 incarnation, u64 index: complete, no votes
 //                                  before the log holds that index.
+//   g/<group>/dbt                  u8 version 1, 3 reserved, u32 vote, u64 term, u64 incarnation, as in `hs`; then u64
+//                                  term and u64 index of the end of a log: see Raft/Doubt.cs
 //   g/<group>/out                  u8 version 1, 7 reserved, u64 incarnation: a replica of this incarnation takes no
 //                                  part any more
 //   g/<group>/next                 u8 version 1, 7 reserved, u64 incarnation, u64 term, then the configuration of its
@@ -39,6 +41,7 @@ internal static class GroupRecords
     public const int HardStateBytes = 24;
     public const int RecoveryBytes = 32;
     public const int CommitBytes = 24;
+    public const int DoubtBytes = HardStateBytes + 16;
     private const byte Version = 1;
     private const byte RecoveryVersion = 2;
     private const int OldRecoveryBytes = 16;
@@ -63,6 +66,8 @@ internal static class GroupRecords
     public static byte[] RecoveryKey(PgId group) => Key(group, "rec");
 
     public static byte[] CommitKey(PgId group) => Key(group, "ci");
+
+    public static byte[] DoubtKey(PgId group) => Key(group, "dbt");
 
     public static byte[] SuspendedKey(PgId group) => Key(group, "out");
 
@@ -165,6 +170,27 @@ internal static class GroupRecords
         if (BinaryPrimitives.ReadUInt64LittleEndian(from[16..]) != incarnation) { return false; }
         vote = new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(from[4..]));
         term = new Term(BinaryPrimitives.ReadUInt64LittleEndian(from[8..]));
+        return true;
+    }
+
+    public static byte[] EncodeDoubt(ulong incarnation, Doubt doubt)
+    {
+        byte[] bytes = new byte[DoubtBytes];
+        EncodeHardState(bytes, incarnation, doubt.Term, doubt.Vote ?? NodeId.None);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(24), doubt.End.Term.Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(32), doubt.End.Index.Value);
+        return bytes;
+    }
+
+    /// <returns>False if the record is malformed or of another incarnation.</returns>
+    public static bool TryDecodeDoubt(ReadOnlySpan<byte> from, ulong incarnation, out Doubt doubt)
+    {
+        doubt = default;
+        if (from.Length != DoubtBytes) { return false; }
+        if (!TryDecodeHardState(from[..HardStateBytes], incarnation, out Term term, out NodeId vote)) { return false; }
+        LogEnd end = new(new Term(BinaryPrimitives.ReadUInt64LittleEndian(from[24..])),
+            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(from[32..])));
+        doubt = Doubt.About(term, vote) with { End = end };
         return true;
     }
 

@@ -15,6 +15,9 @@ internal sealed record StoredGroup(PgId Id, GroupConfig Config, RaftMembers Memb
     /// <inheritdoc cref="RaftStart.KnowsEnd"/>
     public bool KnowsEnd { get; init; }
 
+    /// <inheritdoc cref="RaftStart.Doubt"/>
+    public Doubt Doubt { get; init; }
+
     /// <summary>True if the replica no longer takes part: its group continued as another incarnation.</summary>
     public bool IsSuspended { get; init; }
 

@@ -56,6 +56,7 @@ internal sealed partial class HealthReport
                 diverged.Add($"pg {pg.Id}: kept on {string.Join(", ", kept.ConvertAll(on => $"osd.{on.Osd.Value}"))}");
             }
         }
+        AddItem(result, HealthCode.OsdAwaited, await AwaitedVoters.ListAsync(facts));
         AddItem(result, HealthCode.PgNoQuorum, found[PgHealth.NoQuorum]);
         AddItem(result, HealthCode.PgInactive, found[PgHealth.Inactive]);
         AddItem(result, HealthCode.PgUnknown, found[PgHealth.Unknown]);

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Osd.Pg;
 internal sealed partial class PgReplica
 {
     private (PgRole Role, ulong Term, bool Durable, ulong Members, int Freed, ulong Config, long Used, bool Repeats,
-        long Lacking, bool Stalled) _reported;
+        long Lacking, bool Stalled, bool InDoubt) _reported;
 
     /// <summary>End of the last scrub, objects of the present one, damaged blocks,
     /// those that cannot be repaired, and repairs.</summary>
@@ -76,9 +76,9 @@ internal sealed partial class PgReplica
         long used = IsMoving || hasQuota ? _shard.Objects.UsedBytesOf(Id) : 0;
         bool repeats = Group.IsLeader && (Known is null || (IsFromOneReplica && (Images.IsRepeating || !IsServing)));
         bool isStalled = IsStalled();
-        (PgRole, ulong, bool, ulong, int, ulong, long, bool, long, bool) now =
+        (PgRole, ulong, bool, ulong, int, ulong, long, bool, long, bool, bool) now =
             (Role, Group.Term.Value, IsDurable, members, Images.Freed, Group.CommittedMembersIndex.Value, used,
-                repeats, Followers.TendLacking(), isStalled);
+                repeats, Followers.TendLacking(), isStalled, Group.IsInDoubt);
         (ulong damaged, ulong hopeless) = _shard.Repairs.CountOf(Id);
         (long Scrubbed, ulong Objects, ulong Damaged, ulong Unrepairable, ulong Repairs) health = (Scrub.FinishedMillis,
             Scrub.Objects, damaged, hopeless + _shard.Scrubs.DifferentIn(Id), Repairs);
@@ -120,6 +120,7 @@ internal sealed partial class PgReplica
             Aside = Aside.Reason,
             AsideId = Aside.Id,
             Stalled = isStalled,
+            InDoubt = Group.IsInDoubt,
         };
         if (Aside.Reason is PgAside.Restored) { DescribeAsLost(stat, record); }
         for (int i = 0; i < count; i++) { stat.MembersSeen.Add(seen[i].Value); }

@@ -41,7 +41,9 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
         ulong id = Sabotage.Is(SabotageKind.RunsCounted) ? stored.Generation : shard.Reactor.Prng.Next() | 1;
         Batch = stored.GenerationFirstBatch - 1;
         ShardRuns runs = stored.Runs ?? RecallLine();
-        return StoreAsync(runs.Begin(id, stored.GenerationFirstBatch, mayLackTail));
+        // A witness may remember a batch of the cut tail. That makes the device no old copy: its replicas doubt.
+        ulong first = Math.Max(stored.GenerationFirstBatch, shard.SharedLog.LastCutBatch + 1);
+        return StoreAsync(runs.Begin(id, first, mayLackTail));
     }
 
     /// <inheritdoc cref="ShardRuns.IsForeign"/>

@@ -3,6 +3,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Raft;
+using Fastblock.Raft.Host.Records;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
@@ -44,6 +45,15 @@ internal sealed partial class OsdShard
                     + $"more");
             pg.Group.Suspend();
         }
+    }
+
+    /// <summary>True if a member's OSD was removed, or has another device. The PG's record must name the member: a map
+    /// may also be too old to know it.</summary>
+    private bool IsGivenUp(PgId pg, GroupMember member)
+    {
+        OsdId id = new(member.Id.Value);
+        bool isNamed = Map.TryGetPg(pg, out PgInfo? info) && info.Has(id, member.Instance);
+        return isNamed && !(Map.TryGetOsd(id, out OsdInfo? osd) && osd.Device == member.Instance);
     }
 
     /// <summary>Handles a newer incarnation that was decided on. Until it exists, a replica of the old

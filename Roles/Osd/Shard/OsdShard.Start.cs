@@ -77,6 +77,8 @@ internal sealed partial class OsdShard
         Errno placed = await SharedLog.UsePlacesAsync(Objects);
         // Replicas that vote by their ends must not be those of an old copy.
         bool mayLackTail = SharedLog.IsDamaged && !replay.Ends.FollowDamageOf(SharedLog);
+        // An interrupted start has cut off a tail, and nothing tells how far that reached.
+        mayLackTail |= SharedLog is { HasCutTail: true, IsCutTailKnown: false, LastCutBatch: 0 };
         if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(mayLackTail); }
         if (placed != Errno.None) { return $"shard {Index}: its superblock cannot be written ({placed})"; }
         if (loaded.Damaged > 0)
@@ -94,6 +96,7 @@ internal sealed partial class OsdShard
                 Objects.Durability.OnLogFailed(status); // ends every wait for the log
                 _owner.OnShardFailed(Index, status);
             },
+            IsGivenUp = IsGivenUp,
             OnRoleFrame = OnPeerFrame,
             OnPeerEnding = Pairs.LookSoon,
             OnLinkUp = link => Outliers.OnLinkUp(link),

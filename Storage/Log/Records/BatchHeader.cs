@@ -138,6 +138,18 @@ internal readonly record struct BatchHeader
             && header.RecordCount >= 0 && header.RecordCount <= header.RecordBytes / LogRecord.HeadBytes;
     }
 
+    /// <summary>True if bytes that fail their checksum look like the head of this batch or a later one, at this
+    /// place. Two of three marks must be intact, which heads from earlier rounds of the ring do not have.</summary>
+    public bool Resembles(ReadOnlySpan<byte> at)
+    {
+        bool hasStore = new Guid(at.Slice(StoreAt, 16), bigEndian: true) == Store;
+        bool hasSequence = BinaryPrimitives.ReadUInt64LittleEndian(at[MagicAt..]) == Magic
+            && BinaryPrimitives.ReadUInt64LittleEndian(at[SequenceAt..]) >= Sequence;
+        bool hasPlace = BinaryPrimitives.ReadUInt64LittleEndian(at[SegmentAt..]) == Segment
+            && BinaryPrimitives.ReadInt64LittleEndian(at[OwnOffsetAt..]) == OwnOffset;
+        return hasStore ? hasSequence || hasPlace : hasSequence && hasPlace;
+    }
+
     /// <param name="headerBlocks">All header blocks.</param>
     public bool RecordsMatch(ReadOnlySpan<byte> headerBlocks) =>
         Crc32C.Compute(headerBlocks[SizeBytes..]) == RecordsChecksum;

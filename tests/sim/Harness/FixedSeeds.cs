@@ -19,6 +19,7 @@ using Fastblock.Tests.Sim.Scale;
 using Fastblock.Tests.Sim.Shards;
 using Fastblock.Tests.Sim.Shares;
 using Fastblock.Tests.Sim.Snapshots;
+using Fastblock.Tests.Sim.Tails;
 using Fastblock.Tests.Sim.Trunks;
 using Fastblock.Tests.Sim.World;
 
@@ -45,6 +46,7 @@ internal static class FixedSeeds
         ["cluster"] = new Entry(102, world => new ClusterScenario(world)),
         ["virtual"] = new Entry(12, world => new ClusterScenario(world, draw => draw.InVirtualMachines())),
         ["emptied"] = new Entry(12, world => new EmptiedOsdScenario(world)),
+        ["tails"] = new Entry(12, TailScenario.Create, TakesShortRoom: false),
         ["purged"] = new Entry(6, world => new PurgedImageScenario(world)),
         ["damage"] = new Entry(30, world => new DamageScenario(world)),
         ["differ"] = new Entry(12, world => new DifferenceScenario(world)),

@@ -22,6 +22,12 @@ internal sealed class PairChecker(ClusterScenario scenario)
 
     public void Watch() => scenario.World.Schedule(50 * Units.NanosPerMilli, () =>
     {
+        Look();
+        Watch();
+    });
+
+    public void Look()
+    {
         HashSet<ulong> alone = [];
         foreach (OsdNode osd in scenario.Osds.Where(osd => osd.IsStarted))
         {
@@ -30,8 +36,7 @@ internal sealed class PairChecker(ClusterScenario scenario)
                 if (group.IsReady) { Check(osd, group, alone); }
             }
         }
-        Watch();
-    });
+    }
 
     private void Check(OsdNode osd, RaftGroup leader, HashSet<ulong> alone)
     {

@@ -179,7 +179,7 @@ public sealed class HashedPayloadTests : IDisposable
             : _world.Log!.TryAppendReset(Group, 2, 0, 0, null, out _);
     }
 
-    /// <summary>A known limit: only a second flush for each commit could tell this from a torn write.</summary>
+    /// <summary>One device cannot tell this from a torn write. It marks the cut, so that its replicas doubt.</summary>
     [Fact]
     public void Rot_in_the_last_batch_before_a_crash_costs_its_intact_entries_too()
     {
@@ -190,6 +190,7 @@ public sealed class HashedPayloadTests : IDisposable
         Assert.Matches("durable .*, found", Record.Exception(() => Restart(_ => true))?.Message);
         Assert.True(_world.Log!.TryGetGroup(Group, out LogGroupInfo info));
         Assert.Equal((1UL, false), (info.LastIndex, _world.Log.IsDamaged));
+        Assert.True(_world.Log.HasCutTail);
     }
 
     [Fact]
