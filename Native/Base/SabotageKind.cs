@@ -982,6 +982,21 @@ internal enum SabotageKind
     /// <summary>A shard answers a knock only when its old connection, attempt or pause has ended.</summary>
     KnockAnsweredLate,
 
+    /// <summary>A replica takes the tail that its start has cut off for torn, and has no doubt.</summary>
+    CutTailTrusted,
+
+    /// <summary>A start has no doubt about the tail that an interrupted start has cut off.</summary>
+    InterruptedCutForgotten,
+
+    /// <summary>A replica forgets the term and the vote in a tail that was cut off.</summary>
+    CutVoteForgotten,
+
+    /// <summary>A candidate counts a doubtful vote like any other.</summary>
+    DoubtfulVoteCounts,
+
+    /// <summary>A replica of a pair goes on alone although it is in doubt.</summary>
+    DoubterGoesAlone,
+
     /// <summary>A starting replica's wait for its voters runs out before the OSD can be reached.</summary>
     PatienceFromStart,
 

@@ -123,6 +123,14 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
             _ = row.With("incarnation", of).With("committed", GroupRecords.DecodeCommit(value, of).Value);
             return true;
         }
+        if (name.SequenceEqual("dbt"u8) && value.Length == GroupRecords.DoubtBytes
+            && GroupRecords.TryDecodeDoubt(value, NumberAt(value, 2), out Doubt doubt))
+        {
+            _ = row.With("incarnation", NumberAt(value, 2)).With("term", doubt.Term.Value)
+                .With("vote", doubt.Vote is { } given ? Text(given.Value) : "none")
+                .With("doubt_term", doubt.End.Term.Value).With("doubt_index", doubt.End.Index.Value);
+            return true;
+        }
         return name.SequenceEqual("rec"u8) && TryAddRecovery(row, value);
     }
 

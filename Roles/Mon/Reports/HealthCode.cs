@@ -185,6 +185,11 @@ internal sealed class HealthCode
         "bring their OSDs back; 'fastblock pg ls' lists them; if they run, check their network; "
             + "if they are lost for good or have old copies, see 'fastblock pg recover --help'");
 
+    public static readonly HealthCode OsdAwaited = new("OSD_AWAITED", HealthLevel.HealthErr,
+        "PGs wait for {0} OSD[|s] that may have the only intact copy of the last writes before a crash",
+        "start the OSD; if it is lost for good, 'fastblock osd rm ID --force' lets the PGs go on, and loses those "
+            + "writes only if another disk has corrupted them");
+
     public static readonly HealthCode PgCannotWrite = new("PG_CANNOT_WRITE", HealthLevel.HealthErr,
         "{0} PG[|s] take[s|] no writes, although most of [its|their] OSDs are up",
         "two of their replicas have a fault at once: see the other codes, and 'fastblock pg map' for their OSDs; "

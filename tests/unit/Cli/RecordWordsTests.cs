@@ -45,6 +45,9 @@ public sealed class RecordWordsTests
         bytes = new byte[GroupRecords.CommitBytes];
         GroupRecords.EncodeCommit(bytes, 7, new LogIndex(99));
         Assert.Equal("pair incarnation=7 committed=99", Pair(GroupRecords.CommitKey(Group), bytes));
+        bytes = GroupRecords.EncodeDoubt(7, Doubt.UpTo(new LogEnd(new Term(3), new LogIndex(50))));
+        Assert.Equal("pair incarnation=7 term=3 vote=none doubt_term=3 doubt_index=50",
+            Pair(GroupRecords.DoubtKey(Group), bytes));
         bytes = new byte[GroupRecords.RecoveryBytes];
         GroupRecords.EncodeRecovery(bytes,
             7, new GroupRecovery(true, false, new LogEnd(new Term(3), new LogIndex(50))));
