@@ -411,7 +411,7 @@ internal static class SubsystemCommand
     }
 
     private static void PrintResult(ClusterSession session, SubsystemResult result, params string[] lines) =>
-        PrintResult(session, result, [], [.. lines]);
+        PrintResult(session, result, admitted: [], [.. lines]);
 
     private static void PrintResult(ClusterSession session, SubsystemResult result, List<HostAdmission> admitted,
         List<string> lines) =>

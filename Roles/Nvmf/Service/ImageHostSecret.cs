@@ -1,7 +1,6 @@
 using System;
 using System.IO;
 using Fastblock.Native.OpenSsl;
-using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.HostKeys;
 

@@ -15,7 +15,7 @@ namespace Fastblock.Roles.Nvmf.Target;
 internal sealed partial class Gateway
 {
     private const string NoSecret = "it has no secret, and is in no trusted network: 'fastblock subsystem allow NAME "
-        + "HOSTNQN --new-secret' makes one; or give this gateway the setting trust_network";
+        + "HOSTNQN --new-secret' makes one, or --secret-file for a single image; or set trust_network";
 
     private readonly Dictionary<string, SubsystemSecrets> _secrets = new(StringComparer.Ordinal);
 

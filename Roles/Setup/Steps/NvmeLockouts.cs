@@ -7,7 +7,6 @@ using Fastblock.Native.Linux;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Setup.Steps;

@@ -1,4 +1,5 @@
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Shared.CommandLine;
 

@@ -43,7 +43,7 @@ public sealed class UntrustedHostTests
     public void No_queue_joins_the_controller_of_a_trusted_host()
     {
         _bench.IsTrusted = true;
-        HostController trusted = _bench.Host(queues: 1);
+        HostController trusted = _bench.Host();
         HostController waiting = HostController.Connect(_bench.Connect, Other, TargetBench.Nqn, queues: 0);
         _bench.IsTrusted = false;
         HostIo joined = HostQueue.Over(_bench.Connect()).Connect(Other, TargetBench.Nqn, queue: 1, waiting.Id);
