@@ -53,8 +53,8 @@ internal sealed class RdmaBench : IVolumeBackend, IVolume, ILogOutput, IDisposab
         Guid instance = Guid.NewGuid();
         MonClient mon = new(Cores[0].Reactor, new FakeCluster(),
             new MonClientOptions { Mons = [Ports[0].Address], Instance = instance }, new Prng(1));
-        GatewayOptions options = new() { Number = 1, Trusted = TrustedNetworks.Parse(["127.0.0.0/8"]) };
-        Gateway = new Gateway(Cores, options, this, _log);
+        GatewayOptions rules = new() { Number = 1, Trusted = TrustedNetworks.Parse(["127.0.0.0/8"]) };
+        Gateway = new Gateway(Cores, rules, this, _log);
         Gateway.Offers = new IdentifyPages.Offers(CompareAndWrite: true, Reservations: true);
         Gateway.Keeper = new PathKeeper(Cores[0].Reactor, mon, instance, Gateway, _log);
         Gateway.Serve([TargetBench.Subsystem], Ports);
