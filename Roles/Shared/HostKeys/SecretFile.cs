@@ -22,8 +22,7 @@ internal static class SecretFile
         {
             byte[] line = Encoding.ASCII.GetBytes(ChapSecret.Generate() + "\n");
             DurableFile.WriteDraft(draft, line, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-            File.Move(draft, path, overwrite: false);
-            DurableFile.SyncFolderOf(path);
+            DurableFile.Rename(draft, path, overwrite: false);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -38,9 +38,9 @@ internal static class DurableFile
     }
 
     /// <summary>Gives a complete file its final name.</summary>
-    public static void Rename(string draft, string path)
+    public static void Rename(string draft, string path, bool overwrite = true)
     {
-        File.Move(draft, path, overwrite: true);
+        File.Move(draft, path, overwrite);
         RequireSynced(UringFile.SyncDirectoryOf(path), path);
     }
 
