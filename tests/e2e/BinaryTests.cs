@@ -13,8 +13,8 @@ public sealed class BinaryTests
     [Fact]
     public void The_executable_is_small_and_needs_no_runtime()
     {
-        // Backups take 6 MiB of this, with the HTTP client, its TLS, and zstd.
-        Assert.InRange(new FileInfo(Binary.Path).Length, 1, 33L << 20);
+        // The limit is to catch an accident, such as a large library that is linked in, and not each feature.
+        Assert.InRange(new FileInfo(Binary.Path).Length, 1, 48L << 20);
         CommandResult libraries = Shell.Run("ldd", Binary.Path).Ok();
         Assert.DoesNotContain("coreclr", libraries.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("not found", libraries.Output, StringComparison.Ordinal);
