@@ -28,7 +28,7 @@ internal sealed class OwnKeyKeeper(NodeKeys keys, NodeKeyStore store, Log log)
     {
         if (keys is { IsCertified: true, Known: { HasMap: true, Mode: AuthMode.AuthOff } })
         {
-            Check(await store.ForgetCertificateAsync()); // after 'auth disable'
+            Check(await store.ForgetCertificateAsync()); // an earlier release has switched keys off
             return;
         }
         if (_isRenewalAsked && keys.IsCertified)

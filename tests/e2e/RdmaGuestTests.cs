@@ -28,6 +28,7 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
         {
             StartCluster();
             WritesGoByRdma();
+            _ = Run("fastblock cluster set encrypt --timeout 90");
             LoadSurvives();
             RequiredRdmaIsWaitedFor();
             NvmfRdmaSteps.Run(_guest, Config);
@@ -48,6 +49,7 @@ public sealed class RdmaGuestTests(ITestOutputHelper output) : IDisposable
             + $"[osd]\\npoll = \"sleep\"\\n[net]\\nrdma = \"auto\"\\n' > {Config}");
         _ = Run("fastblock mon mkfs --device /tmp/mon.img --size 64M --shards 1 --mons 192.0.2.1:7300");
         _ = Run("fastblock mon --device /tmp/mon.img > /tmp/mon.log 2>&1 &");
+        _ = Run("fastblock cluster unset encrypt --timeout 90"); // encrypted data is never sent directly
         for (int osd = 0; osd < 3; osd++)
         {
             _ = Run($"fastblock osd mkfs --device /tmp/osd{osd}.img --size 256M --host h{osd} --timeout 90");
