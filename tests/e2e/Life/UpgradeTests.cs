@@ -29,8 +29,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         _ = Old(cluster, $"snap create {string.Join(' ', Snapshots)} --timeout 120").Ok();
         _ = Old(cluster, $"image clone {Snapshots[0]} vol/clone").Ok();
         string[] taken = DigestsOfSnapshots(cluster);
-        string[] servers = ServersOf(cluster);
-        foreach (string server in servers[..^1])
+        foreach (string server in (string[])["mon.0", "mon.1", "mon.2", "osd.0", "osd.1"])
         {
             Replace(cluster, rig, server, Binary.Path);
             _ = cluster.Cli("snap", "create", $"vol/demo@{server}", $"vol/load@{server}", "--timeout", "120").Ok();
@@ -38,14 +37,14 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         Split(cluster, rig, pgs: 8);
         Faults.Dead leftBehind = BackfillToAndFromAnOldOsd(cluster, rig);
 
-        // One OSD still runs the release, so the way back is open.
+        // osd.2 still runs the release, so the way back is open.
         foreach (string server in (string[])["mon.0", "osd.0"])
         {
             Replace(cluster, rig, server, Released);
             Replace(cluster, rig, server, Binary.Path);
         }
         Assert.False(IsEncrypted(cluster));
-        Replace(cluster, rig, servers[^1], Binary.Path);
+        Replace(cluster, rig, "osd.2", Binary.Path);
         Shell.Until("the level to rise", () => IsEncrypted(cluster));
         Assert.Contains("CLUSTER_UPGRADED", cluster.Cli("events", "--json").Ok().Output, StringComparison.Ordinal);
 
@@ -78,10 +77,6 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     /// <summary>Runs a command of the release.</summary>
     private static CommandResult Old(VstartCluster cluster, string line) =>
         Shell.Run(Released, [.. line.Split(' '), "--config", Path.Combine(cluster.Root, "fastblock.toml")]);
-
-    /// <summary>Returns the monitors, then the OSDs.</summary>
-    private static string[] ServersOf(VstartCluster cluster) =>
-        [.. cluster.Servers().Where(name => name != "nbd").Order(StringComparer.Ordinal)];
 
     /// <summary>Starts a server again with another executable, and waits until all PGs are clean.</summary>
     private static void Replace(VstartCluster cluster, LoadRig rig, string server, string executable)
