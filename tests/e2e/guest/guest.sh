@@ -2,7 +2,7 @@
 # guest.sh FASTBLOCK [SECONDS] - starts a whole cluster under Linux 6.1, the oldest kernel that fastblock supports.
 #
 # Boots Debian's 6.1 kernel in QEMU, software emulation only, with nothing in it but busybox, the given executable and the
-# libraries it is linked with. There: `vstart` on an ext4 disk (so that O_DIRECT is real), a verified `bench`, `vstart stop`.
+# libraries it needs. There: `vstart` on an ext4 disk (so that O_DIRECT is real), a verified `bench`, `vstart stop`.
 # With FASTBLOCK_CIPHERTEXT, a file with the contents of an encrypted image, and FASTBLOCK_DATA_KEY, its data key in hex, dm-crypt decrypts that.
 # What the guest prints goes to stdout; the lines that start with "guest:" are for the caller.
 #
@@ -16,6 +16,10 @@ limit=${2:-240}
 [ -x "$binary" ] || { echo "guest.sh: $binary is not there" >&2; exit 2; }
 . "$(dirname "$0")/common.sh"
 add_program "$binary"
+# The cluster's keys need OpenSSL, which the executable loads by name.
+openssl=/usr/lib/x86_64-linux-gnu/libssl.so.3
+add_program "$openssl"
+cp --parents -L "$openssl" "$root"
 secret=()
 if [ -n "${FASTBLOCK_CIPHERTEXT:-}" ]; then
     add_program "$(command -v dmsetup)"
