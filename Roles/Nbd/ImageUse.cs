@@ -77,7 +77,14 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
     {
         context.Log.Warn($"process {pid} has lost the image {name}: {text}");
         image.Writer = null;
-        image.Seat = new WriterSeat(image.Seat.Most); // a fenced connection cannot write, so nobody waits for its end
+        FreeSeat();
+    }
+
+    /// <summary>Called when this connection can never write again, so that nobody waits for its end. It keeps the old
+    /// seat.</summary>
+    private void FreeSeat()
+    {
+        if (image.Writer is null) { image.Seat = new WriterSeat(image.Seat.Most); }
     }
 
     private static OperatorException NotFree(string why) => new(ExitCode.WrongState, why);
@@ -108,6 +115,7 @@ internal sealed class ImageUse(ExportContext context, ServedImage image, string 
             _refusal = context.IsStopping ? Errno.ShutDown
                 : refusal.Code is ExitCode.WrongState or ExitCode.Permission ? Errno.ReadOnly : Errno.Io;
             _stage = refusal.Code is ExitCode.Timeout or ExitCode.NoConnection ? Stage.Reading : Stage.Refused;
+            if (_stage == Stage.Refused) { FreeSeat(); }
         }
         foreach (ImageIo io in _held)
         {

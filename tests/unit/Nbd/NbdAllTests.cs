@@ -170,6 +170,19 @@ public sealed class NbdAllTests
     }
 
     [Fact]
+    public void A_refused_connection_keeps_nobody_from_writing_once_the_cause_is_gone()
+    {
+        AttachmentRecord host = new() { Host = "h", Number = 1, Mode = AttachMode.ReadOnly };
+        _bench.Change(image => image with { Attachments = image.Attachments.With(host) });
+        FakeStream refused = _bench.Open();
+        Assert.Equal(EPERM, _bench.Run(refused, CMD_WRITE));
+        _bench.Change(image => image with { Attachments = image.Attachments.Without(_ => true) });
+        Assert.Equal(None, _bench.Run(_bench.Open(), CMD_WRITE, fill: 7));
+        Assert.Equal((EPERM, 7), (_bench.Run(refused, CMD_WRITE, fill: 8), Cluster.Data[0]));
+        _bench.Stop();
+    }
+
+    [Fact]
     public void A_fenced_connection_never_writes_again_but_another_may()
     {
         FakeStream fenced = _bench.Open();
