@@ -20,6 +20,9 @@ internal sealed class TlsFolder : ITlsContextSource
 
     private const int FileBytesMax = 16 << 20;
 
+    /// <summary>Least time before unusable files are read again although they have not changed.</summary>
+    private const long RetryMillis = 1000;
+
     private static readonly string[] Names =
         ["ca-cert.pem", "server-cert.pem", "server-key.pem", "keys.psk", "ca-crl.pem"];
 
@@ -29,6 +32,7 @@ internal sealed class TlsFolder : ITlsContextSource
     private readonly Log _log;
     private TlsContext _context;
     private FileStamp[] _stamp;
+    private long _readMillis;
     private bool _hasHadSecrets;
     private string? _trouble;
 
@@ -80,8 +84,10 @@ internal sealed class TlsFolder : ITlsContextSource
             FileStamp[] stamp = StampOf();
             bool isChanged = !stamp.AsSpan().SequenceEqual(_stamp);
             // A read may have failed for a passing reason, such as a lack of descriptors.
-            if (!isChanged && _trouble is null) { return _context; }
+            bool isRetryDue = _trouble is not null && Environment.TickCount64 - _readMillis >= RetryMillis;
+            if (!isChanged && !isRetryDue) { return _context; }
             _stamp = stamp;
+            _readMillis = Environment.TickCount64;
             if (TryRead(isChanged, out string whyNot) is { } usable)
             {
                 _context = usable;
