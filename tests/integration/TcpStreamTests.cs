@@ -257,6 +257,8 @@ public sealed class TcpStreamTests : IDisposable
         RawPeer peer = new();
         Assert.Equal(Errno.None,
             _streams.Listen(StreamAddress.OfUnix(path), new RawListener(_streams, peer), out TcpListener? listener));
+        const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+        Assert.Equal(UnixFileMode.None, File.GetUnixFileMode(path) & Others); // the usual umask leaves two of them
         Assert.Equal(Errno.AddressInUse,
             _streams.Listen(StreamAddress.OfUnix(path), new RawListener(_streams, peer), out _));
         _ = _rig.Reactor.RunOnce();

@@ -7,7 +7,7 @@ internal readonly record struct StreamAddress(NetAddress? Internet, string? Unix
     public const int UnixPathBytesMax = 107;
 
     /// <summary>True if only the owner of a listening unix socket, root and <see cref="Group"/> may connect. Otherwise
-    /// the umask decides.</summary>
+    /// the umask decides about the file's group. Other users never may.</summary>
     public bool IsPrivate { get; init; }
 
     /// <summary>Id of the group that may use a private socket; null = none.</summary>

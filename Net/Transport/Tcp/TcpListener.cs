@@ -11,6 +11,7 @@ namespace Fastblock.Net.Transport.Tcp;
 internal sealed unsafe class TcpListener : UringOperation
 {
     private const int Backlog = 512;
+    private const uint NotForOthers = 0b111_111_000;
     private const long RetryNanos = 100 * Units.NanosPerMilli;
 
     /// <summary>Maximum wait for an address in use. A killed process keeps listening until the kernel has torn down its
@@ -62,6 +63,8 @@ internal sealed unsafe class TcpListener : UringOperation
         {
             _ = Libc.setsockopt(fd, Libc.IPPROTO_IPV6, Libc.IPV6_V6ONLY, &one, sizeof(int));
         }
+        // The bind gives the file this mode, less the umask. So no umask opens a socket to all users.
+        if (address.UnixPath is not null && Libc.fchmod(fd, NotForOthers) != 0) { return Libc.LastErrno; }
         SocketAddress local = socketAddress;
         Errno error = TryBind(fd, address, &local, addressBytes);
         for (int waited = 0; waits && error is Errno.AddressInUse && waited < InUseMillis; waited += InUseStepMillis)
