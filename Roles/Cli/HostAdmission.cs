@@ -37,7 +37,7 @@ internal sealed record HostAdmission(HostSecretRecord Secrets, IReadOnlyList<str
                 new ControlRequest { HostSecrets = new() { Subsystem = subsystem } }, "nothing was changed");
             secrets = listed.HostSecretsResult.Hosts.FirstOrDefault(one => one.Host == host) ?? secrets;
         }
-        else if (known?.Hosts.Contains(host) is true && !isRenewed)
+        else if (known?.Admits(host) is true && !isRenewed)
         {
             // A secret that nobody expects would lock the host out at its next reconnect.
             throw new OperatorException(ExitCode.WrongState, $"host {host} is allowed without a secret: --no-secret "

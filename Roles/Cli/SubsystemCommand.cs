@@ -143,7 +143,7 @@ internal static class SubsystemCommand
         List<HostAdmission> admitted = [];
         foreach (string host in secured)
         {
-            (_, HostAdmission one) = await HostAdmission.AllowAsync(session, request.Subsystem, host, isRenewed: false);
+            (_, HostAdmission one) = await HostAdmission.AllowAsync(session, request.Subsystem, host, isRenewed: true);
             admitted.Add(one);
             lines.AddRange(one.Lines());
         }

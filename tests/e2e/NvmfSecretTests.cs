@@ -74,6 +74,8 @@ public sealed class NvmfSecretTests
         cluster.Cli("subsystem", "allow", "db", Host.Nqn, "--no-secret").Refused(5, "subsystem deny db");
         cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn, "--no-secret").Ok();
         cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn).Refused(5, "--new-secret");
+        cluster.Cli("subsystem", "allow", "db", "any").Ok();
+        cluster.Cli("subsystem", "allow", "db", HostName.Number(3).Nqn).Refused(5, "--new-secret");
 
         string file = Path.Combine(cluster.Root, "disk.secret");
         cluster.Cli("nvmf", "vol/disk", "--listen", "0.0.0.0:0").Refused(2, "--secret-file");

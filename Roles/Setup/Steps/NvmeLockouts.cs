@@ -85,8 +85,8 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         }
         if (subsystem.AnyHost)
         {
-            lines.Add($"subsystem {name} allows any host: run 'fastblock subsystem allow {name} HOSTNQN' for each, "
-                + $"connect them anew, and run 'fastblock subsystem deny {name} any'");
+            lines.Add($"subsystem {name} allows any host: run 'fastblock subsystem allow {name} HOSTNQN "
+                + $"--new-secret' for each, connect them anew, and run 'fastblock subsystem deny {name} any'");
         }
     }
 
