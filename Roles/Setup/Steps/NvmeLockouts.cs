@@ -4,10 +4,14 @@ using System.IO;
 using System.Linq;
 using System.Net;
 using Fastblock.Native.Linux;
+using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Steps;
 
@@ -25,17 +29,43 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         ClusterMap map = host.Cluster.Read(session => session.MapAsync());
         GatewayInfo? gateway = map.Fabrics.TryGetGateway(name, out GatewayInfo? named) ? named
             : map.Fabrics.Gateways.FirstOrDefault(one => one.IsAlive && one.Host == HostName.Full);
-        if (gateway is null) { return; }
-        string options = new NoteFile(host.Files.EnvironmentOf(Server.Nvmf))[HostServers.OptionsVariable];
-        bool hasTrust = host.Cluster.Config().Nvmf.TrustNetwork.Count > 0
-            || options.Contains(TrustedNetworks.OptionName, StringComparison.Ordinal);
+        List<string> options =
+            new NoteFile(host.Files.EnvironmentOf(Server.Nvmf)).ArgumentsOf(HostServers.OptionsVariable);
+        NvmfConfig config = host.Cluster.Config().Nvmf;
         string file = Path.Combine(host.Files.Root, "etc/nvme/hostnqn");
         NvmeLockouts lockouts = new(map, File.Exists(file) ? File.ReadAllText(file).Trim() : "");
-        List<string> lines = lockouts.At(gateway, hasTrust, host.Files.Config);
+        List<string> lines = [];
+        if (ImageIn(options) is not null)
+        {
+            if (RunsOlderGateway(host)) { lines = OfImage(options, config, host.Files.EnvironmentOf(Server.Nvmf)); }
+        }
+        else if (gateway is not null) { lines = lockouts.At(gateway, HasTrust(options, config), host.Files.Config); }
         if (lines.Count == 0) { return; }
         throw new OperatorException(ExitCode.WrongState,
-            $"restart: no server was stopped, because gateway {gateway.Name} would lock out NVMe hosts:\n  "
+            "restart: no server was stopped, because this host's gateway would lock out NVMe hosts:\n  "
             + string.Join("\n  ", lines));
+    }
+
+    /// <summary>Returns a line for each loss at a gateway of 0.4.0 that serves a single image.</summary>
+    /// <param name="file">Path of the file with its options.</param>
+    public static List<string> OfImage(List<string> options, NvmfConfig config, string file)
+    {
+        List<string> lines = [];
+        string? image = ImageIn(options);
+        if (ValuesOf(options, "--nqn").Count == 0)
+        {
+            lines.Add($"{image} would get another NQN: add --nqn to {file}, with the one that 'nvme list-subsys' shows "
+                + "on its hosts");
+        }
+        IReadOnlyList<string> listen = ValuesOf(options, "--listen") is { Count: > 0 } given ? given : config.Listen;
+        bool isLocal = listen.All(one =>
+            one.StartsWith("127.", StringComparison.Ordinal) || one.StartsWith("[::1]", StringComparison.Ordinal));
+        if (!isLocal && !HasTrust(options, config) && ValuesOf(options, "--secret-file").Count == 0)
+        {
+            lines.Add($"the hosts of {image} have no secret: add {TrustedNetworks.OptionName} ADDR/BITS to {file}, or "
+                + "add --secret-file FILE and connect them anew");
+        }
+        return lines;
     }
 
     /// <summary>Returns a line for each loss, with its remedy.</summary>
@@ -61,14 +91,44 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         return lines;
     }
 
+    private static bool HasTrust(List<string> options, NvmfConfig config) =>
+        config.TrustNetwork.Count > 0 || ValuesOf(options, TrustedNetworks.OptionName).Count > 0;
+
+    private static bool RunsOlderGateway(ThisHost host) =>
+        host.Cluster.Ask(new ControlRequest { Versions = new() }).VersionsResult.Servers.Any(server =>
+            RunTimeSettings.RoleOf(server.Name) == Server.Nvmf.Role && server.Host == HostName.Full
+            && ProductVersion.IsOlder(server.Version, Levels.OwnRelease));
+
+    /// <summary>Returns the argument POOL/IMAGE of a gateway; null = it serves the subsystems.</summary>
+    internal static string? ImageIn(List<string> options)
+    {
+        bool isValue = false;
+        foreach (string word in options)
+        {
+            bool isOption = word.StartsWith('-');
+            if (!isOption && !isValue) { return word; }
+            isValue = isOption && word is not ("--read-only" or "--json") && !word.Contains('=');
+        }
+        return null;
+    }
+
+    private static List<string> ValuesOf(List<string> options, string name)
+    {
+        List<string> words = [.. options.SelectMany(word => word.Split('=', 2))];
+        return [.. words.Where((_, at) => at > 0 && words[at - 1] == name)];
+    }
+
     private void AddVolumes(List<string> lines, SubsystemInfo subsystem)
     {
         string name = NameOf(subsystem);
         foreach (NamespaceInfo volume in subsystem.Namespaces.Where(one => one.IsReused))
         {
-            lines.Add($"{map.FullName(volume.Image)} has the number of another image in subsystem {name}: unmount it, "
-                + $"run 'fastblock subsystem remove {name} {volume.Nsid}', and add it with an unused --nsid or to a "
-                + "new subsystem");
+            // Nova keeps the NQN, so only Cinder's driver may move such a volume.
+            string remedy = name.Contains("cinder-", StringComparison.Ordinal)
+                ? "upgrade Cinder's driver and its fastblock, then migrate the guest, or detach and attach the volume"
+                : $"unmount it, run 'fastblock subsystem remove {name} {volume.Nsid}', and add it with an unused "
+                    + "--nsid or to a new subsystem";
+            lines.Add($"{map.FullName(volume.Image)} has the number of another image in subsystem {name}: {remedy}");
         }
     }
 

@@ -6,6 +6,7 @@ using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.HostKeys;
+using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Unit.Mon;
 using Xunit;
 
@@ -40,15 +41,39 @@ public sealed class NvmeLockoutTests
     public void A_gateway_that_loses_no_host_may_restart(string address, bool hasTrust, bool refusesAlready) =>
         Assert.Empty(Lines(address, hasTrust, refusesAlready));
 
-    [Fact]
-    public void A_volume_with_a_reused_number_is_named()
+    [Theory]
+    [InlineData("--name a --image-key keys/vol", null)]
+    [InlineData("--name a vol/x", "vol/x")]
+    [InlineData("--listen=127.0.0.1 --read-only vol/x@s", "vol/x@s")]
+    public void The_single_image_of_a_unit_is_found(string options, string? image) =>
+        Assert.Equal(image, NvmeLockouts.ImageIn([.. options.Split(' ')]));
+
+    [Theory]
+    [InlineData("vol/x", "another NQN")]
+    [InlineData("vol/x --listen 192.0.2.1", "another NQN,no secret")]
+    [InlineData("vol/x --nqn n --listen=192.0.2.1", "no secret")]
+    [InlineData("vol/x --nqn=n --listen 192.0.2.1 --trust-network 192.0.2.0/24", "")]
+    [InlineData("vol/x --nqn n --listen 192.0.2.1 --secret-file f", "")]
+    public void The_hosts_of_a_single_image_keep_their_nqn_and_their_access(string options, string losses)
+    {
+        List<string> lines = NvmeLockouts.OfImage([.. options.Split(' ')], new NvmfConfig(), "nvmf.env");
+        string[] expected = losses.Split(',', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(expected.Length, lines.Count);
+        Assert.All(expected, (loss, at) => Assert.Contains(loss, lines[at], StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("db", "'fastblock subsystem remove db 7'")]
+    [InlineData("cinder-0123", "migrate the guest")]
+    public void A_volume_with_a_reused_number_is_named(string subsystem, string remedy)
     {
         NamespaceInfo volume = new(7, new(_mon.CreateImage("x").ImageCreateResult.Id), IsReused: true);
         MonChanges changes = new(_mon.Store);
-        changes.Put(_mon.Map.Fabrics.Subsystems.First() with { Namespaces = [volume] });
+        string nqn = Nqns.Resolve(MonFixture.Cluster, subsystem)!;
+        changes.Put(new SubsystemInfo { Nqn = nqn, Serial = "1", Namespaces = [volume] });
         _mon.Apply(changes);
         string line = Assert.Single(Lines("192.0.2.1:4420", hasTrust: true));
-        Assert.Matches("^vol/x .* 'fastblock subsystem remove db 7'", line);
+        Assert.Matches($"^vol/x .*{remedy}", line);
     }
 
     private List<string> Lines(string address, bool hasTrust = false, bool needsProof = false)
