@@ -26,6 +26,16 @@ public sealed class VhostRpcTests
     ];
 
     [Fact]
+    public void A_disk_has_the_sectors_of_its_image()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--osds", "1", "--size", "256M", "--pgs", "1");
+        _ = cluster.Cli("image", "create", "vol/a", "--size", "1M", "--sector-size", "4096").Ok();
+        using VhostProcess vhost = new(cluster);
+        _ = vhost.Call("bdev_fastblock_create", Given("""{"name":"a","pool_name":"vol","image_name":"a"}"""));
+        Assert.Equal(4096, vhost.Call("bdev_get_bdevs")[0].GetProperty("block_size").GetInt32());
+    }
+
+    [Fact]
     public void What_rpc_py_sends_is_understood()
     {
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");

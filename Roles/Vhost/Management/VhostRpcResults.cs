@@ -57,8 +57,8 @@ internal static class VhostRpcResults
         if (uuid != Guid.Empty) { json.WriteStringValue(uuid); }
         json.WriteEndArray();
         json.WriteString("product_name", "fastblock image");
-        json.WriteNumber("block_size", spec.BlockBytes);
-        json.WriteNumber("num_blocks", volume.Device.SizeBytes / spec.BlockBytes);
+        json.WriteNumber("block_size", volume.Device.BlockBytes);
+        json.WriteNumber("num_blocks", volume.Device.SizeBytes / volume.Device.BlockBytes);
         json.WriteString("uuid", uuid);
         RateLimits.Write(json, "assigned_rate_limits", spec.Limits);
         json.WriteBoolean("claimed", volume.Controller is not null);

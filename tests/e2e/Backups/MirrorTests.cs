@@ -15,7 +15,7 @@ public sealed class MirrorTests
     {
         using BackupRig a = new(), b = new();
         a.Run($"""
-            fastblock image create vol/x --size 2M; fastblock image create vol/y --size 1M
+            fastblock image create vol/x --size 2M; fastblock image create vol/y --size 1M --sector-size 4096
             fastblock group create vol/db vol/x vol/y; {Write}
             fastblock repo add safe $PWD/safe --out safe.repo
             fastblock backup plan add vol/db --group --to safe --every 10s --keep last=9

@@ -131,6 +131,26 @@ public sealed class ForeignDiskTests : IDisposable
         Refused("sum.ova", "manifest");
     }
 
+    [Needs("qemu-img")]
+    public void A_VHDX_with_large_sectors_comes_whole_or_not_at_all_and_tells_them()
+    {
+        Run("truncate -s 5M d; to vhdx d.vhdx -o block_size=1M");
+        byte[] file = BytesOf("d.vhdx");
+
+        // QEMU writes the logical and the physical size side by side, and no checksum covers them.
+        int sectorsAt = file.AsSpan(1 << 20).IndexOf("\0\u0002\0\0\0\u0002\0\0"u8) + (1 << 20);
+        file[sectorsAt + 1] = file[sectorsAt + 5] = 0x10;
+        using (InputFile input = _bench.Input(file))
+        {
+            IDiskReader reader = DiskFormats.Open(input, "vhdx");
+            Assert.Equal(4096, DiskSectors.Of(input, reader));
+            FormatBench.Same(BytesOf("d"), _bench.Read(reader, BytesOf("d")[..4096], from: 4096));
+        }
+        FormatBench.Refused("cut off", () => Read("vhdx", file[..(9 << 20)]));
+        file[(64 << 10) + 100] = file[(128 << 10) + 100] = 1;
+        FormatBench.Refused("wrong checksums", () => Read("vhdx", file));
+    }
+
     [Needs("qemu-img", "qemu-nbd")]
     public void A_file_that_needs_another_is_refused()
     {

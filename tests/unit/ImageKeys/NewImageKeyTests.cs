@@ -175,7 +175,7 @@ public sealed class NewImageKeyTests : IDisposable
         Assert.Equal(isSafe ? null : true, refusal?.Message.Contains("wrapped another", StringComparison.Ordinal));
     }
 
-    /// <summary>A known limit: the client of a clone must decrypt the inherited blocks.</summary>
+    /// <summary>The reason for --share-parent-key: the client of a clone must decrypt inherited blocks.</summary>
     [Fact]
     public void The_key_of_a_clone_reveals_that_of_its_parent()
     {

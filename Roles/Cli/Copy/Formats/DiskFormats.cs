@@ -83,7 +83,7 @@ internal static class DiskFormats
         {
             Qcow2 => new Qcow2Reader(file),
             Vmdk => VmdkFile.Open(file),
-            Vhdx => new QemuReader(new QemuDisk(file, Vhdx), VhdxBlocks.Map),
+            Vhdx => VhdxFile.Open(file),
             _ => new QemuReader(new QemuDisk(file, Vdi)),
         };
     }

@@ -17,6 +17,7 @@ internal static class DiskSectors
     /// <summary>Must come before the reader's Begin. Blocks.</summary>
     public static int Of(InputFile file, IDiskReader reader)
     {
+        if (reader is LargeVhdxReader) { return Units.BlockBytes; }
         if (reader is not RawReader raw)
         {
             return Choose(file.Name, new PartitionTable(HeadOf(reader)), reader.SizeBytes, Units.SectorBytes);

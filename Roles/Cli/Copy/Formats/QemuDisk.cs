@@ -43,7 +43,7 @@ internal sealed class QemuDisk
         return Source.Refusal(why.Contains("log that needs", StringComparison.Ordinal)
             ? "was not closed cleanly: stop its guest and copy it again, or run 'qemu-img check -r all' on a copy"
             : why.Contains("supported", StringComparison.Ordinal)
-            ? $"is cut off or damaged, or has a parent disk or sectors of 4 KiB: QEMU says '{why}'"
+            ? $"is cut off or damaged, or has a parent disk: QEMU says '{why}'"
             : $"is cut off or damaged: QEMU says '{why}'");
     }
 

@@ -58,6 +58,20 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
     }
 
     [Fact]
+    public void A_device_has_the_sectors_of_its_image()
+    {
+        DeviceMapRequest image = Create("large", "--sector-size", "4096");
+        using MapMachine a = new(_cluster, "a");
+        SocketKernel.Disk disk = a.Map(image);
+        Assert.Equal(4096, disk.BlockBytes);
+        _ = disk.Queue.Run(NvmeCommand.Any(2, 1, 4096)).Ok(); // reads the first block
+        _ = _cluster.Cli("image", "resize", image.Image, "--size", "16M").Ok();
+        Shell.Until("the new size", () => disk.Scan() == 16 << 20);
+        a.Client.Remove(image.Image);
+        AssertNothingLeft(a, image);
+    }
+
+    [Fact]
     public void Refused_requests_leave_nothing_behind()
     {
         DeviceMapRequest image = Create("refused");

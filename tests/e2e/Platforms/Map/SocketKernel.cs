@@ -83,6 +83,7 @@ internal sealed class SocketKernel : IMapKernel, IDisposable
         public DeviceEntry Entry => entry;
         public string Node => node;
         public long SizeBytes { get; private set; }
+        public int BlockBytes { get; private set; }
         public HostController Controller { get; private set; } = null!;
 
         /// <summary>The last queue, which a second core serves if there is one.</summary>
@@ -103,7 +104,8 @@ internal sealed class SocketKernel : IMapKernel, IDisposable
         {
             byte[] page = Controller.Admin.Run(NvmeCommand.Identify(0, 1)).Ok().Received;
             Assert.Equal(entry.Uuid, new Guid(page.AsSpan(104, 16), bigEndian: true));
-            return SizeBytes = 512 * BinaryPrimitives.ReadInt64LittleEndian(page);
+            BlockBytes = 1 << page[130];
+            return SizeBytes = BlockBytes * BinaryPrimitives.ReadInt64LittleEndian(page);
         }
 
         public HostIo BeginWrite(byte value, long block = 0) =>

@@ -75,7 +75,7 @@ public sealed class SectorTests : SnapFixture
     public void A_subsystem_offers_the_sectors_unasked()
     {
         Ok(Make());
-        Ok(Mon.Do(new() { SubsystemCreate = new() { Name = "db" } }));
+        Ok(Mon.Do(new() { SubsystemCreate = new() { Subsystem = "db" } }));
         Ok(Mon.Do(new() { NamespaceAdd = new() { Subsystem = "db", Pool = "vol", Image = "large" } }));
         Assert.Equal(4096, Mon.Map.Fabrics.Subsystems.Single().Namespaces.Single().BlockBytes);
     }
