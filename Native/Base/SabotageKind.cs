@@ -351,6 +351,9 @@ internal enum SabotageKind
     /// <summary>A gateway executes I/O on a namespace that changed since the host identified it.</summary>
     NamespaceUnidentified,
 
+    /// <summary>A gateway serves a host that has no secret and is in no trusted network.</summary>
+    NvmeHostBelieved,
+
     /// <summary>A gateway leaves a host's writes in flight after its subsystem has lost the volume.</summary>
     WithdrawnHostWrites,
 
@@ -982,12 +985,27 @@ internal enum SabotageKind
     /// <summary>A shard answers a knock only when its old connection, attempt or pause has ended.</summary>
     KnockAnsweredLate,
 
+    /// <summary>A replica takes the tail that its start has cut off for torn, and has no doubt.</summary>
+    CutTailTrusted,
+
+    /// <summary>A start has no doubt about the tail that an interrupted start has cut off.</summary>
+    InterruptedCutForgotten,
+
+    /// <summary>A replica forgets the term and the vote in a tail that was cut off.</summary>
+    CutVoteForgotten,
+
+    /// <summary>A candidate counts a doubtful vote like any other.</summary>
+    DoubtfulVoteCounts,
+
+    /// <summary>A replica of a pair goes on alone although it is in doubt.</summary>
+    DoubterGoesAlone,
+
     /// <summary>A starting replica's wait for its voters runs out before the OSD can be reached.</summary>
     PatienceFromStart,
 
-    /// <summary>The unread write of a dead NBD client is done although its successor has used those blocks.</summary>
+    /// <summary>The delayed first write of an NBD connection is done although another has written since.</summary>
     UnreadWritesPassed,
 
-    /// <summary>An NBD command starts although a dead client's write to its blocks is in flight.</summary>
+    /// <summary>An NBD client gets a writable export although another connection still writes.</summary>
     DeadWritesPassed,
 }

@@ -89,7 +89,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     public Action<Errno>? OnFailed { get; set; }
 
     /// <summary>Returns why a peer that was dialled is not used, or null. The role judges those that dial in.</summary>
-    public Func<NodeId, HelloFeatures, string?>? WhyTooOld { get; set; }
+    public Func<Hello, string?>? WhyTooOld { get; set; }
 
     /// <summary>Null = links and opened groups need no leave.</summary>
     public ILinkGate? Gate { get; init; }
@@ -228,6 +228,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             LostLog = stored.LostLog,
             KnowsEnd = stored.KnowsEnd,
             VoteFloor = stored.VoteFloor,
+            Doubt = stored.Doubt,
         };
         group = new RaftGroup(this, id, config, machine, start, applied, stored.MembersIndex);
         group.Load(_replay);
@@ -251,7 +252,8 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         _batch.Clear();
         bool fits = _batch.TryDelete(GroupRecords.ConfigKey(id)) && _batch.TryDelete(GroupRecords.HardStateKey(id)) &&
             _batch.TryDelete(GroupRecords.RecoveryKey(id)) && _batch.TryDelete(GroupRecords.CommitKey(id)) &&
-            _batch.TryDelete(GroupRecords.SuspendedKey(id)) && _batch.TryDelete(GroupRecords.NextKey(id));
+            _batch.TryDelete(GroupRecords.SuspendedKey(id)) && _batch.TryDelete(GroupRecords.NextKey(id)) &&
+            _batch.TryDelete(GroupRecords.DoubtKey(id));
         Invariant.Require(fits);
         // The records may stay for lack of room. Without the log they are no group, and a new one overwrites them.
         _ = Kv.Commit(_batch, listener: null, out _);
@@ -314,6 +316,12 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
         Reactor.Disarm(_readTimer);
         foreach (RaftGroup group in _groups.Values) { group.Disarm(); }
         foreach (PeerLink link in _links.Values) { link.Stop(); }
+    }
+
+    /// <summary>Ends the connections of the peers that <see cref="WhyTooOld"/> refuses by now.</summary>
+    public void DropTooOldPeers()
+    {
+        foreach (PeerLink link in _links.Values.ToArray()) { link.DropIfTooOld(); }
     }
 
     internal Hello OwnHello() => new()
@@ -413,6 +421,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             _stored.Add(
                 new StoredGroup(id, config, members, since, recovery.IsIncomplete || lost, lost, recovery.VoteFloor)
                 {
+                    Doubt = ReadDoubt(id, incarnation),
                     IsSuspended = isSuspended,
                     RefoundedAt = refoundedAt,
                 });

@@ -1,5 +1,5 @@
+using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.Admin;
@@ -19,11 +19,8 @@ internal static class AllService
     /// <summary>The same, with the time to give the images back.</summary>
     private const long StopNanos = 10 * Units.NanosPerSecond;
 
-    /// <summary>The umask for mode 0600. A chmod after the bind would leave other users a moment to connect.</summary>
-    private const uint OwnerOnly = 0b001_111_111;
-
     public static async ReactorTask<ExitCode> RunAsync(FrontEndProcess process, FrontEndOptions options,
-        StreamAddress[] sockets, bool readOnly, bool isProxied)
+        IReadOnlyList<StreamAddress> sockets, bool readOnly, int writingConnections)
     {
         ClusterSession session = process.Session;
         session.Mon.Widen();
@@ -34,6 +31,7 @@ internal static class AllService
         ExportContext context = new(cores.First.Images.Links, process.Log, session.TimeoutNanos)
         {
             IsReadOnly = readOnly,
+            WritingConnections = writingConnections,
             ListSnapshots = (image, nanos) =>
                 new SnapshotAdmin(new MonCalls(session.Mon, nanos)).ListAsync(new() { Image = image.Value }),
         };
@@ -41,13 +39,11 @@ internal static class AllService
         NbdServer server = new(session.Reactor, process.Log);
         NbdMetrics.Register(process.Metrics, core: 0, server, context.Stats, () => images.Outstanding);
         process.Start(session.Config.Nbd.MetricsKeys, () => (true, $"serving {images.Count} images and snapshots"));
-        uint mask = Libc.umask(OwnerOnly);
         _ = await NbdService.ListenAsync(server, sockets);
-        _ = Libc.umask(mask);
         OperatorException? failure = await process.WaitForClusterAsync() ? await ReachAsync(process) : null;
         if (failure is null && !process.IsEnding)
         {
-            server.Open(fd => new ExportFinder(context, images, NbdPeer.Of(fd, isProxied)));
+            server.Open(fd => new ExportFinder(context, images, LocalPeer.PidOf(fd)));
             foreach (StreamAddress socket in sockets)
             {
                 process.Log.Info($"export of all images and snapshots{(readOnly ? ", read-only," : "")} at {socket}");

@@ -7,6 +7,7 @@ using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -206,10 +207,7 @@ internal sealed class VstartCluster : IDisposable
             string server = $"mon.{id}";
             if (!File.Exists(_directory.MonDevice(id)))
             {
-                string cluster = ClusterUuid();
-                MakeDevice(_directory.MonDevice(id),
-                    path => VstartServers.Run(server, "mon", "mkfs", "--device", path, "--id", Text(id),
-                    "--mons", MonList, "--cluster", cluster, "--shards", Text(_settings.Shards)));
+                MakeDevice(_directory.MonDevice(id), path => FormatMon(id, path));
             }
             if (TryStart(server, "mon", "--device", _directory.MonDevice(id), "--config", _directory.Config))
             {
@@ -217,6 +215,30 @@ internal sealed class VstartCluster : IDisposable
             }
         }
         _admin.WaitForStatus("the monitors to answer", status => status is not null);
+    }
+
+    private void FormatMon(int id, string path)
+    {
+        string[] mkfs = ["mon", "mkfs", "--device", path, "--id", Text(id), "--mons", MonList,
+            "--cluster", ClusterUuid(), "--shards", Text(_settings.Shards)];
+        bool isNew = _settings.Keys is VstartKeys.Wanted or VstartKeys.Made;
+        if (!isNew || Mons.Count > 1)
+        {
+            // Monitors that are made together get their keys once they run: see RequireKeys.
+            VstartServers.Run($"mon.{id}", [.. mkfs, "--auth", "optional"]);
+            return;
+        }
+        // A start that was cut short may have left a key without its monitor.
+        NoteKeys(VstartKeys.Wanted);
+        File.Delete(_directory.Key);
+        VstartServers.Run($"mon.{id}", [.. mkfs, "--out", _directory.Key]);
+        NoteKeys(VstartKeys.Made);
+    }
+
+    private void NoteKeys(string step)
+    {
+        _settings = _settings with { Keys = step };
+        _settings.Save(_directory.Settings);
     }
 
     /// <summary>Returns the cluster's uuid, with which all its monitors are created.</summary>
@@ -386,9 +408,12 @@ internal sealed class VstartCluster : IDisposable
         bool wasOurs = _settings.NvmfPort != 0;
         int port = _servers.IsRunning("nvmf") && wasOurs ? _settings.NvmfPort
             : _ports.Take(wasOurs ? _settings.NvmfPort : NvmfPortFirst, wasOurs);
-        string nqn = Nqns.Resolve(Guid.Parse(ClusterUuid()), NvmfImageName)!;
-        _ = TryStart("nvmf", ["nvmf", $"{PoolName}/{NvmfImageName}", "--listen", $"127.0.0.1:{port}", "--nqn", nqn,
-            "--config", _directory.Config, .. Key]);
+        string image = $"{PoolName}/{NvmfImageName}";
+        ControlReply found = _admin.Ask(new() { Find = new() { Pool = PoolName, Prefix = NvmfImageName, Limit = 1 } });
+        ClusterSession.Require(found, "vstart");
+        NamespaceInfo volume = new(1, new ImageId(found.FindResult.Items[0].Image));
+        string nqn = Nqns.OfImage(Guid.Parse(ClusterUuid()), image, volume);
+        _ = TryStart("nvmf", ["nvmf", image, "--listen", $"127.0.0.1:{port}", "--config", _directory.Config, .. Key]);
         _admin.WaitForFact("the NVMe gateway", () => !FreePorts.IsFree(port));
         _settings = _settings with { NvmfPort = port };
         _settings.Save(_directory.Settings);

@@ -30,7 +30,7 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
     {
         string text = Shell.Run("nbdinfo", _cluster.NbdUri).Ok().Output;
         foreach (string ability in (string[])["can_trim: true", "can_zero: true", "can_fua: true", "can_flush: true",
-            "can_multi_conn: true", "is_read_only: false", "base:allocation"])
+            "can_multi_conn: false", "is_read_only: false", "base:allocation"])
         {
             Assert.Contains(ability, text, StringComparison.Ordinal);
         }
@@ -42,14 +42,14 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
 
     /// <summary>By default, and with connections that are dealt out to two cores.</summary>
     [NeedsTheory("nbdcopy")]
-    [InlineData("vol/nbdcopy", "0x0")]
-    [InlineData("vol/nbdcopy2", "0x3")]
-    public void Nbdcopy_brings_512_MiB_in_and_out_unchanged(string image, string cores)
+    [InlineData("vol/nbdcopy")]
+    [InlineData("vol/nbdcopy2", "--core-mask", "0x3", "--writing-connections", "4")]
+    public void Nbdcopy_brings_512_MiB_in_and_out_unchanged(string image, params string[] options)
     {
         using TemporaryFile source = TemporaryFile.Random(512L << 20), back = TemporaryFile.Empty();
         _cluster.Cli("image", "create", image, "--size", "512M").Ok();
-        using NbdServerProcess server = NbdServerProcess.Start(_cluster, image, "--core-mask", cores);
-        Shell.Run("nbdcopy", source.Path, server.Uri).Ok(); // by default on several connections, 64 requests on each
+        using NbdServerProcess server = NbdServerProcess.Start(_cluster, image, options);
+        Shell.Run("nbdcopy", source.Path, server.Uri).Ok();
         Shell.Run("nbdcopy", server.Uri, back.Path).Ok();
         Assert.Equal(source.Digest(), back.Digest());
     }
@@ -257,20 +257,28 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
         _cluster.Cli("subsystem", "rm", "hung", "--force").Ok();
     }
 
-    /// <summary>Goal: an operator who reuses a volume number is warned, and scripts go on.</summary>
+    /// <summary>Goal: neither a number nor an NQN gets a second image, even one with the name of the first.</summary>
     [Fact]
-    public void A_reused_volume_number_is_warned_of()
+    public void A_volume_number_gets_no_second_image()
     {
         _cluster.Cli("subsystem", "create", "reuse").Ok();
-        foreach ((string image, bool isReused) in ((string, bool)[])[("vol/before", false), ("vol/after", true)])
+        _cluster.Cli("image", "create", "vol/twice", "--size", "1M").Ok();
+        _cluster.Cli("subsystem", "add", "reuse", "vol/twice").Ok();
+        _cluster.Cli("subsystem", "remove", "reuse", "1").Ok();
+        string before = DefaultNqn();
+        _cluster.Cli("image", "rename", "vol/twice", "once").Ok();
+        _cluster.Cli("image", "create", "vol/twice", "--size", "1M").Ok();
+        Assert.NotEqual(before, DefaultNqn());
+        _cluster.Cli("subsystem", "add", "reuse", "vol/twice", "--nsid", "1").Refused(5, "ask for no number");
+        string nqn = _cluster.Cli("subsystem", "rm", "reuse", "--json").Json().GetProperty("nqn").GetString()!;
+        _cluster.Cli("nvmf", "vol/twice", "--nqn", nqn, "--listen", "127.0.0.1:0").Refused(8, "another image");
+
+        string DefaultNqn()
         {
-            _cluster.Cli("image", "create", image, "--size", "1M").Ok();
-            CommandResult added = _cluster.Cli("subsystem", "add", "reuse", image, "--nsid", "1", "--json");
-            Assert.Equal(1, added.Json().GetProperty("nsid").GetInt32());
-            Assert.Equal(isReused, added.Error.Contains("detach", StringComparison.Ordinal));
-            _cluster.Cli("subsystem", "remove", "reuse", "1").Ok();
+            using NvmfProcess gateway = new(_cluster, "twice", "vol/twice");
+            Shell.Until("the line for hosts", () => gateway.Log.Contains("nvme connect", StringComparison.Ordinal));
+            return gateway.Log.Split(" -n ")[1].Split('\n')[0];
         }
-        _cluster.Cli("subsystem", "rm", "reuse").Ok();
     }
 
     /// <summary>True if a process of another group than root's is dumpable. Otherwise its files in /proc belong to
@@ -301,7 +309,8 @@ public sealed class RealClientTests : IClassFixture<RealClientTests.OneCluster>
     public void Two_connections_write_neighbouring_sectors_of_one_block(string image, string cores)
     {
         _cluster.Cli("image", "create", image, "--size", "16M").Ok();
-        using NbdServerProcess server = NbdServerProcess.Start(_cluster, image, "--core-mask", cores);
+        using NbdServerProcess server =
+            NbdServerProcess.Start(_cluster, image, "--core-mask", cores, "--writing-connections", "2");
         string even = "", odd = "", check = "";
         for (int sector = 0; sector < 64; sector += 2)
         {

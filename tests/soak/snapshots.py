@@ -2,7 +2,8 @@
 """Snapshots of an image under a verifying load, while an OSD is killed every 10 s. Three monitors and OSDs on files.
 
 Every snapshot must succeed, hold each write that was answered before it and none begun after it, and read the same at
-the end. Then the owner is stopped, killed, or of version 0.2.0: a snapshot must take under 3 s, and fence no owner.
+the end. Then the owner is stopped, killed, or of the previous release: a snapshot must take under 3 s, and fence no
+owner.
 """
 
 import argparse
@@ -19,7 +20,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import BINARY, HERE, Cluster
-from verified import BLOCK, Connection, Load
+from verified import BLOCK, FOR_LOAD, Connection, Load
 
 IMAGE_BYTES = 32 << 20
 
@@ -72,7 +73,7 @@ def take_and_check(cluster: Cluster, load: Load, snapshot: str) -> tuple[float, 
 
 def under_kills(cluster: Cluster, count: int) -> None:
     cluster.cli("image", "create", "vol/busy", "--size", str(IMAGE_BYTES))
-    cluster.start_nbd("nbd", "vol/busy")
+    cluster.start_nbd("nbd", "vol/busy", FOR_LOAD)
     load = Load(cluster.path("nbd.sock"), IMAGE_BYTES, writer_mib=2)
     is_over = threading.Event()
     with ThreadPoolExecutor() as threads:
@@ -124,7 +125,7 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=1000)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    older = subprocess.check_output(["bash", f"{HERE}/../e2e/guest/released.sh", "0.2.0"], text=True).strip()
+    older = subprocess.check_output(["bash", f"{HERE}/../e2e/guest/released.sh"], text=True).strip()
     cluster = Cluster(mons=3, osds=3, size="4G", network=False)
     print(f"logs are in {cluster.folder}, and stay after a failure", flush=True)
     keep = True

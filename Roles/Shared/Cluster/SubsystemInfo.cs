@@ -33,6 +33,9 @@ internal sealed record SubsystemInfo
     /// <summary>True if every host may connect.</summary>
     public bool AnyHost { get; init; }
 
+    /// <summary>True if hosts without a secret may connect. Gateways serve those only if they trust the peer.</summary>
+    public bool BelievesHosts => AnyHost || Hosts.Count > Secured.Count;
+
     /// <summary>The owner as it is recorded; 0 = none. Older versions record none: see <see cref="OwnerIn"/>.</summary>
     public PoolId Pool { get; init; }
 
@@ -46,6 +49,9 @@ internal sealed record SubsystemInfo
 
     /// <summary>Number of the volume that was added last.</summary>
     public uint LastNsid { get; init; }
+
+    /// <summary>Numbers that have had a volume; empty until one is added at this version's level.</summary>
+    public NsidSet UsedNsids { get; init; } = NsidSet.Empty;
 
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
@@ -134,6 +140,7 @@ internal sealed record SubsystemInfo
             AnyHost = record.AnyHost,
             CreatedMillis = record.CreatedMs,
             LastNsid = record.LastNsid,
+            UsedNsids = new NsidSet(record.UsedNsids),
             Pool = new PoolId(record.Pool),
             AllowedBy = record.AllowedBy,
             IsNarrow = record.Narrow,
@@ -151,6 +158,7 @@ internal sealed record SubsystemInfo
             AnyHost = AnyHost,
             CreatedMs = CreatedMillis,
             LastNsid = LastNsid,
+            UsedNsids = UsedNsids.Bits,
             Pool = Pool.Value,
             AllowedBy = AllowedBy,
             Narrow = IsNarrow,

@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Client.Backups;
@@ -61,7 +63,7 @@ public sealed class BackupChooserTests
     }
 
     [Fact]
-    public void Latest_is_never_an_older_backup_without_a_word()
+    public void Latest_is_never_an_older_backup()
     {
         Add(1, "a");
         (string manifest, string catalog) = Add(1, "a");
@@ -75,9 +77,24 @@ public sealed class BackupChooserTests
         Assert.Contains(catalog, Assert.Single(_warnings));
 
         _bench.Store.Files.Remove(catalog);
-        Assert.Equal($"vol/a{At}1", $"{Choose("vol/a")}");
-        Assert.Contains("000002 is unfinished, or its catalog is lost", _warnings[^1]);
+        Refused("vol/a", ExitCode.Failed, "its catalog is lost. Name one of these: 19700101-000001, 19700101-000002");
+        Assert.Equal($"vol/a{At}1", $"{Choose($"vol/a{At}1")}");
         Assert.Equal($"vol/a{At}2", $"{Choose($"vol/a{At}2")}");
+    }
+
+    [Fact]
+    public void Latest_waits_for_the_catalog_of_a_backup_that_is_ending()
+    {
+        Add(1, "a");
+        string catalog = Add(1, "a").Catalog;
+        _bench.Store.Files.Remove(catalog, out (byte[], long) late);
+        ReactorTask<ChosenBackup> choice = Begin("vol/a", series: null);
+        Pass(seconds: 2, choice);
+        Assert.False(choice.IsCompleted);
+
+        _bench.Store.Files[catalog] = late;
+        Pass(seconds: 2, choice);
+        Assert.Equal($"vol/a{At}2", $"{_bench.Run(choice)}");
     }
 
     [Fact]
@@ -87,7 +104,7 @@ public sealed class BackupChooserTests
         Add(1, "a");
         string third = Add(1, "a").Catalog;
         _bench.Store.Files.Remove(third, out (byte[], long) lost);
-        Assert.Equal($"vol/a{At}2", $"{Choose("vol/a")}");
+        Refused("vol/a", ExitCode.Failed, "000003 is unfinished");
 
         _bench.Store.Files.Remove(first);
         Refused("vol/a", ExitCode.Failed, "catalog-0000000000000003-* is missing. Name one of these: ");
@@ -130,8 +147,25 @@ public sealed class BackupChooserTests
         Assert.Equal(1U, KeysOfFirst());
     }
 
-    private ChosenBackup Choose(string name, ulong? series = null) => _bench.Run(
-        new BackupChooser(_bench.Repo, ImageSpec.ParseImageOrSnapshot(name), series, _warnings.Add).ChooseAsync());
+    private ChosenBackup Choose(string name, ulong? series = null)
+    {
+        ReactorTask<ChosenBackup> choice = Begin(name, series);
+        Pass(seconds: 60, choice);
+        return _bench.Run(choice);
+    }
+
+    private ReactorTask<ChosenBackup> Begin(string name, ulong? series) =>
+        new BackupChooser(_bench.Repo, ImageSpec.ParseImageOrSnapshot(name), series, _warnings.Add).ChooseAsync();
+
+    /// <summary>Lets time pass, but only until the choice is made.</summary>
+    private void Pass(int seconds, ReactorTask<ChosenBackup> choice)
+    {
+        for (int millis = 0; millis < seconds * 1000 && !choice.IsCompleted; millis++)
+        {
+            _bench.Clock.NowNanos += Units.NanosPerMilli;
+            _bench.Repo.Reactor.RunOnce();
+        }
+    }
 
     private void Refused(string name, ExitCode code, string words, ulong? series = null)
     {

@@ -9,6 +9,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Nbd;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Tests.Unit.Client;
 using Xunit;
 
@@ -22,28 +23,26 @@ internal sealed class AllBench : INbdServer
     private readonly ExportContext _context;
     private ulong _epoch = 100;
 
-    public AllBench()
+    public AllBench(int writingConnections = 1)
     {
         _context = new ExportContext(_client.Links, Log.Silent(_client.Clock), 10 * Units.NanosPerSecond)
         {
             ListSnapshots = ListAsync,
+            WritingConnections = writingConnections,
         };
         Images = new ImageTable(_context);
         Zeros = Reactor.Buffers.TryRent(65536)!;
     }
 
     public FakeCluster Cluster => _client.Cluster;
-    public long StartTicks { get; set; }
-    public bool IsProxied { get; set; }
-    public ImageTable Images { get; private set; }
+    public ImageTable Images { get; }
     public Reactor Reactor => _client.Reactor;
     public NbdExport? Export => null;
     public ByteBudget Budget { get; } = new(12 << 20, NbdLimits.GuaranteedBytes);
     public NbdShare Share { get; } = NbdShare.Of(48 << 20);
     public NbdStats Stats { get; } = new();
     public NbdTls? Tls => null;
-    public NbdStrangers? Strangers => null;
-    public NbdOrder? Order => null;
+    public LogLineLimit Refusals { get; } = new();
     public Log Log => Log.Silent(_client.Clock);
     public PooledBuffer Zeros { get; }
 
@@ -58,21 +57,20 @@ internal sealed class AllBench : INbdServer
     }
 
     /// <summary>Connects, and agrees on structured replies.</summary>
-    public FakeStream Connect(int pid = 1)
+    public FakeStream Connect()
     {
-        NbdPeer peer = new(pid, StartTicks, IsProxied);
-        NbdConnection connection = new(this, new ExportFinder(_context, Images, peer));
+        NbdConnection connection = new(this, new ExportFinder(_context, Images, pid: 1));
         FakeStream stream = new(connection);
         _open.Add((connection, stream));
-        connection.Start(stream);
+        connection.Start(stream, isTrusted: true);
         stream.Type([0, 0, 0, 3]);
         Ask(stream, NbdWire.OPT_STRUCTURED_REPLY, []);
         return stream;
     }
 
-    public FakeStream Open(int pid = 1, string name = "vol/demo")
+    public FakeStream Open(string name = "vol/demo")
     {
-        FakeStream stream = Connect(pid);
+        FakeStream stream = Connect();
         Assert.Equal(NbdWire.REP_ACK, Ask(stream, NbdWire.OPT_GO, NbdBench.GoData(name)).Last);
         return stream;
     }
@@ -142,12 +140,6 @@ internal sealed class AllBench : INbdServer
         for (int i = 0; i < 100 && _open.Count > 0; i++) { Pump(); }
         Pump();
         Assert.Equal((0, 0, 0L, 1), (_open.Count, Images.Count, Budget.UnderWayBytes, Reactor.Buffers.Outstanding));
-    }
-
-    public void Restart()
-    {
-        Stop();
-        (_context.IsStopping, Images) = (false, new ImageTable(_context));
     }
 
     private async ReactorTask<ControlReply> ListAsync(ImageId image, long timeoutNanos)

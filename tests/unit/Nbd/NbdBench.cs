@@ -7,6 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Streams;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Nbd;
+using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
@@ -19,13 +20,14 @@ internal sealed class NbdBench : INbdServer, ILogOutput
     public const int ImageBytes = 40 << 20;
     private readonly List<(NbdConnection Connection, FakeStream Stream)> _all = [];
 
-    public NbdBench(bool readOnly = false, long budgetBytes = 48 << 20, DirtyBitmap? bitmap = null)
+    public NbdBench(bool readOnly = false, long budgetBytes = 48 << 20, DirtyBitmap? bitmap = null,
+        WriterSeat? seat = null)
     {
         Reactor = new Reactor(0, Clock, new Prng(1), new NullEventSource(),
             TestBuffers.NewPool([(4096, 600), (65536, 1800), (512 * 1024, 80)], poison: true));
         Log = new Log("nbd", Clock, this);
         Image = new MemoryImage(Reactor, ImageBytes, readOnly);
-        Export = new NbdExport("vol/demo", Image, readOnly, bitmap);
+        Export = new NbdExport("vol/demo", Image, readOnly, bitmap) { Seat = seat ?? new WriterSeat() };
         Share = NbdShare.Of(budgetBytes);
         Budget = new ByteBudget(budgetBytes / 4, Share.GuaranteedBytes);
         Zeros = Reactor.Buffers.TryRent(65536)!;
@@ -42,12 +44,11 @@ internal sealed class NbdBench : INbdServer, ILogOutput
     public NbdShare Share { get; }
     public NbdStats Stats { get; } = new();
     public PooledBuffer Zeros { get; }
-    public NbdOrder? Order { get; init; }
     public NbdTls? Tls { get; init; }
-    public NbdStrangers? Strangers { get; init; }
+    public LogLineLimit Refusals { get; } = new();
 
-    /// <summary>True if the clients are on the server's machine.</summary>
-    public bool IsLocal { get; init; } = true;
+    /// <summary>True if the clients need not prove who they are.</summary>
+    public bool IsTrusted { get; init; } = true;
     public int Ended { get; private set; }
 
     public void OnConnectionEnded(NbdConnection connection) => Ended++;
@@ -61,7 +62,7 @@ internal sealed class NbdBench : INbdServer, ILogOutput
         FakeStream stream = new(tls ?? (IByteStreamHandler)connection);
         tls?.Attach(stream);
         _all.Add((connection, stream));
-        connection.Start(tls ?? (IByteStream)stream, IsLocal);
+        connection.Start(tls ?? (IByteStream)stream, IsTrusted);
         return stream;
     }
 

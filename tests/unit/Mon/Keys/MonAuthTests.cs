@@ -5,6 +5,7 @@ using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Kit;
@@ -122,20 +123,25 @@ public sealed class MonAuthTests
         ulong theirs = _mon.CreateImage("theirs").ImageCreateResult.Id;
         _ = _mon.Do(new() { SubsystemCreate = new() { Subsystem = Nqn } });
         _ = _mon.Do(new() { NamespaceAdd = new() { Subsystem = Nqn, Pool = "vol", Image = "theirs" } });
+        _ = _mon.Do(new() { SubsystemCreate = new() { Subsystem = $"{Nqn}:later" } });
+        _ = _mon.Do(new()
+        {
+            NamespaceAdd = new() { Subsystem = $"{Nqn}:later", Pool = "vol", Image = "own", Nsid = 2 },
+        });
         _ = Mode(AuthMode.AuthOptional, "admin", key: 1);
         _ = Add("tenant", 2, grants: [Write("vol", "own"), Write("vol", "theirs")]);
         _ = Add("manager", 3, grants: new AuthGrantName { Level = AuthLevel.Manage, Pool = "vol" });
         ControlStatus Offer(string nqn, ulong image) =>
             _mon.Do(new() { ImageOffer = new() { Nqn = nqn, Image = image } }).Status;
-        bool IsReused() => _mon.Map.Fabrics.Subsystems.Single().Namespaces[0].IsReused;
         As("tenant", 2);
         Assert.Equal(ControlStatus.StatusPermission, Offer(Nqn, own));
         Assert.Equal((ControlStatus.StatusOk, ControlStatus.StatusOk), (Offer($"{Nqn}2", own), Offer(Nqn, theirs)));
-        Assert.False(IsReused());
+        Assert.Equal(ControlStatus.StatusPermission, Offer($"{Nqn}:later", own));
         foreach ((string name, byte key) in ((string, byte)[])[("manager", 3), ("admin", 1)])
         {
             As(name, key);
-            Assert.Equal((ControlStatus.StatusOk, true), (Offer(Nqn, own), IsReused()));
+            Assert.Equal(ControlStatus.StatusPermission, Offer(Nqn, own)); // its number 1 is taken
+            Assert.Equal(ControlStatus.StatusOk, Offer($"{Nqn}:later", own));
         }
     }
 
@@ -182,16 +188,20 @@ public sealed class MonAuthTests
     public void An_old_cluster_gets_an_authority_when_it_is_enabled_and_keeps_it()
     {
         Assert.Equal(ControlStatus.StatusWrongState, Add("vm1", 1, grants: Write("vol")).Status);
+        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.KeyRecords);
+        Assert.Contains("not every monitor", Mode(AuthMode.AuthOptional).Text, StringComparison.Ordinal);
+        _mon.Facts.AllMonsHave = _ => true;
         ControlReply enabled = Mode(AuthMode.AuthOptional);
         Assert.Equal(ControlStatus.StatusOk, enabled.Status);
         Assert.Equal(32, enabled.AuthResult.Authority.Length);
         Assert.True(_mon.HasHealth("AUTH_OPTIONAL"));
         Assert.Equal(HealthLevel.HealthOk, _mon.Health().Level);
-        Assert.Equal(ControlStatus.StatusOk, Mode(AuthMode.AuthOff).Status);
+        Assert.Equal(ControlStatus.StatusInvalid, Mode(AuthMode.AuthOff).Status);
+        // An earlier release could switch keys off.
+        MonChanges off = new(_mon.Store);
+        off.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Auth = AuthMode.AuthOff }).ToBytes());
+        _mon.Apply(off);
         Assert.Equal(enabled.AuthResult.Authority, Mode(AuthMode.AuthOptional).AuthResult.Authority);
-        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.KeyRecords);
-        _ = Mode(AuthMode.AuthOff);
-        Assert.Contains("not every monitor", Mode(AuthMode.AuthOptional).Text, StringComparison.Ordinal);
     }
 
     /// <summary>A node's first key is believed. Another one must come from a peer that has proved the first.</summary>

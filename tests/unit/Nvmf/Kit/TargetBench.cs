@@ -71,11 +71,11 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
 
     public TenantPart? PartOf(PoolId pool) => PerMille is { } part ? new TenantPart(pool, part) : null;
 
+    /// <summary>True if further connections come from a trusted network.</summary>
+    public bool IsTrusted { get; set; } = true;
+
     public bool HasOtherGateway { get; set; }
     public bool GrantsReservations { get; set; }
-
-    /// <summary>Hosts of which the cluster knows that they have identified a volume.</summary>
-    public HashSet<(string Path, NamespaceInfo Volume)> Identified { get; init; } = [];
 
     public TargetCore Core { get; }
     public Gateway Gateway { get; }
@@ -118,7 +118,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
 
     public MemoryWire ConnectAt(PortRecord? port, string peer = "")
     {
-        TcpQueue queue = Gateway.Connect();
+        TcpQueue queue = Gateway.Connect(IsTrusted);
         queue.Port = port;
         FakeStream stream = new(queue);
         _streams.Add(stream);
@@ -129,7 +129,7 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
     /// <summary>A connection whose host begins with TLS.</summary>
     public TlsWire ConnectByTls(string identity, byte[] key)
     {
-        TcpQueue queue = Gateway.Connect();
+        TcpQueue queue = Gateway.Connect(IsTrusted);
         TlsByteStream tls = new(Reactor, queue, queue, Gateway.TlsContexts!);
         FakeStream stream = new(tls);
         _streams.Add(stream);
@@ -186,14 +186,6 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         {
             WithdrawnAt = ImageOf(volume).Info?.WithdrawnAt ?? 0,
         };
-
-    async ReactorTask<bool?> IVolumeBackend.HasIdentifiedAsync(string nqn, NamespaceInfo volume, string path,
-        bool isIdentified)
-    {
-        await ReactorTask.Completed;
-        if (isIdentified) { _ = Identified.Add((path, volume)); }
-        return Identified.Contains((path, volume));
-    }
 
     async ReactorTask<(IVolume? Volume, ImageOpenResult Result)> IVolumeBackend.OpenAsync(NamespaceInfo volume)
     {
