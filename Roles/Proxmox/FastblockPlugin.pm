@@ -769,7 +769,8 @@ sub volume_import ($class, $scfg, $storeid, $stream, $volname, $format, $snapsho
         $name = new_name($class, $storeid, $scfg, $vmid) =~ s/\Avm/$kind/r;
     }
     my $spec = spec_of($scfg, $name);
-    my @import = ('image', 'import', '-', $spec, '--format', 'raw', '--size', $size);
+    # QEMU gives guests their sectors, so the contents of a disk must not choose them.
+    my @import = ('image', 'import', '-', $spec, '--format', 'raw', '--size', $size, '--sector-size', 512);
     return "$storeid:$name" if eval { fastblock($storeid, \@import, input => '<&' . fileno $stream) };
     chomp(my $failure = $@);
     $image = info($storeid, $spec, 'no_image');

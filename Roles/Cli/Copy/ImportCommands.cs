@@ -79,6 +79,7 @@ internal static class ImportCommands
         }
         IDiskReader reader = await run.BlockAsync(() => DiskFormats.Open(file, format, sizeBytes));
         int sectorBytes = SectorOption.Of(run.Parsed) ?? await run.BlockAsync(() => DiskSectors.Of(file, reader));
+        if (reader is RawReader raw) { raw.SectorBytes = sectorBytes; }
         using SourceFile source = await run.BlockAsync(
             () => new SourceFile(run, file, reader, DiskKind.Of(file.Name, format).Format ?? DiskFormats.Raw));
         bool isSizeOpen = sizeBytes == 0 && reader is RawReader { IsStream: true };

@@ -247,7 +247,8 @@ internal sealed class NvmfService
             throw new OperatorException(ExitCode.Permission, $"image '{spec}' cannot be opened: {wrong}");
         }
         string serial = snapshot == 0 ? $"image-{image.Id.Value}" : VolumeIds.SerialOf("s", image.Id, snapshot);
-        NamespaceInfo volume = new(1, image.Id, snapshot, HasLargeBlocks: _options.HasLargeBlocks || image.HasLargeSectors);
+        NamespaceInfo volume = new(1, image.Id, snapshot,
+            HasLargeBlocks: _options.HasLargeBlocks || image.HasLargeSectors);
         return new SubsystemInfo
         {
             Nqn = _options.Nqn.Length > 0 ? _options.Nqn : Nqns.OfImage(map.Cluster!.Uuid, $"{spec}", volume),

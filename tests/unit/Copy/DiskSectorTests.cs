@@ -61,6 +61,22 @@ public sealed class DiskSectorTests : IDisposable
         else { Assert.Equal(expected, Choose(head, device)); }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_truncated_disk_with_large_sectors_does_not_pass_for_one_with_small_ones(bool asPipe)
+    {
+        byte[] cut = FormatBench.MbrDisk(4 << 20, 0x83, firstSector: 256, sectors: 3840);
+        using InputFile file = _bench.Input(cut, asPipe);
+        RawReader reader = (RawReader)DiskFormats.Open(file, "raw");
+        FormatBench.Refused("--sector-size", () => DiskSectors.Of(file, reader));
+        reader.SectorBytes = 4096;
+        FormatBench.Refused($"needs {16 << 20} bytes", () => _bench.Read(reader, [], from: 0));
+
+        using InputFile whole = _bench.Input(cut, asPipe);
+        Assert.Equal(512, DiskSectors.Of(whole, DiskFormats.Open(whole, "raw", sizeBytes: cut.Length)));
+    }
+
     public void Dispose() => _bench.Dispose();
 
     private static int Choose(byte[] head, int deviceBytes) =>

@@ -22,7 +22,9 @@ internal static class DiskSectors
         {
             return Choose(file.Name, new PartitionTable(HeadOf(reader)), reader.SizeBytes, Units.SectorBytes);
         }
-        return Choose(file.Name, raw.Partitions, raw.IsStream ? long.MaxValue : raw.SizeBytes, raw.DeviceSectorBytes);
+        // A table that would not fit with large sectors proves nothing if the disk may be truncated.
+        long sizeBytes = raw.IsSizeCertain ? raw.SizeBytes : long.MaxValue;
+        return Choose(file.Name, raw.Partitions, sizeBytes, raw.DeviceSectorBytes);
     }
 
     /// <param name="deviceBytes">Size of the sectors of the device that is the disk; 512 if there is none.</param>

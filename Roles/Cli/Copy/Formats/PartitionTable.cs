@@ -50,8 +50,9 @@ internal sealed class PartitionTable
     /// <summary>Number of sectors that the table needs; 0 = there is none.</summary>
     public long EndSector { get; }
 
-    /// <summary>Least size of the disk.</summary>
-    public long EndBytes => EndSector * Math.Max(GptSectorBytes, Units.SectorBytes);
+    /// <summary>Returns the least size of the disk.</summary>
+    /// <param name="sectorBytes">Counts only without a GPT.</param>
+    public long EndBytes(int sectorBytes) => EndSector * (GptSectorBytes == 0 ? sectorBytes : GptSectorBytes);
 
     private static bool HasMbr(ReadOnlySpan<byte> head)
     {

@@ -21,6 +21,12 @@ internal sealed class RawReader(InputFile file, long statedBytes, bool checksTai
     /// <inheritdoc cref="InputFile.DeviceSectorBytes"/>
     public int DeviceSectorBytes => file.DeviceSectorBytes;
 
+    /// <summary>True if the disk cannot be truncated unnoticed: it is a device, or its size was stated.</summary>
+    public bool IsSizeCertain => statedBytes > 0 || (file.IsDevice && !file.IsPipe);
+
+    /// <summary>Size of the sectors that an MBR counts. To be set before <see cref="Begin"/>.</summary>
+    public int SectorBytes { get; set; } = Units.SectorBytes;
+
     public PartitionTable Partitions { get; } = new(file.Head(PartitionTable.HeadBytes));
 
     public long SizeBytes { get; private set; } = file.IsPipe ? Math.Max(statedBytes, Units.SectorBytes)
@@ -72,10 +78,8 @@ internal sealed class RawReader(InputFile file, long statedBytes, bool checksTai
     private void RequireWhole(long length)
     {
         if (statedBytes > 0) { return; }
-        if (length < Partitions.EndBytes)
-        {
-            throw Truncated($"its partition table needs {Partitions.EndBytes} bytes, and it has only {length}");
-        }
+        long needed = Partitions.EndBytes(SectorBytes);
+        if (length < needed) { throw Truncated($"its partition table needs {needed} bytes, and it has only {length}"); }
         if (length % Units.SectorBytes != 0) { throw Truncated("it ends within a sector"); }
 
         OperatorException Truncated(string why) => file.Refusal($"looks truncated: {why}; fetch it again, or, if "
