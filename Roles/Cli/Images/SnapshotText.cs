@@ -55,7 +55,7 @@ internal static class SnapshotText
         json.WriteNumber("locked_until_ms", status.Record.LockedUntilMs);
         json.WriteBoolean("open", status.Open);
         json.WriteBoolean("before_recovery", status.UnsafeBase);
-        json.WriteBoolean("needs_trust", status.MarkedAt != 0);
+        json.WriteBoolean("needs_trust", NeedsTrust(status));
         LabelText.Write(json, status.Labels);
     }
 
@@ -66,11 +66,15 @@ internal static class SnapshotText
             .. first, status.Record.Schedule != 0 ? "scheduled" : null, status.Open ? "open" : null,
             status.Record.HeldBy != 0 ? "held by backups" : null,
             status.UnsafeBase ? "before a recovery" : null,
-            status is { UnsafeBase: true, MarkedAt: 0 } ? "trusted" : null,
+            status.UnsafeBase && !NeedsTrust(status) ? "trusted" : null,
             status.Locked ? $"locked until {ImageShowCommands.Time(status.Record.LockedUntilMs)}" : null,
         ];
         return string.Join(", ", notes.Where(note => note is not null).DefaultIfEmpty("-"));
     }
+
+    /// <summary>Monitors of the previous release report no mark, so the label is looked for, too.</summary>
+    private static bool NeedsTrust(SnapshotStatus status) =>
+        status.MarkedAt != 0 || (status.UnsafeBase && !status.Labels.ContainsKey(RecoveryMark.Label));
 
     /// <summary>Adds the bytes under each stamp to the newest snapshot up to it.</summary>
     /// <param name="ids">Ascending.</param>

@@ -29,11 +29,11 @@ internal static class SnapTrustCommand
         (ulong image, _) = await session.FindAsync(spec, isGroup: false, "--write");
         IList<SnapshotStatus> found =
             await session.Cluster.Snapshots.RequireListAsync(new() { Image = image, Name = spec.Snapshot ?? "" });
-        SnapshotStatus[] marked = [.. found.Where(one => one.MarkedAt != 0)];
+        SnapshotStatus[] marked = [.. found.Where(one => RecoveryMark.Of(session.Map, one) != 0)];
         foreach (SnapshotStatus one in marked)
         {
             LabelChangeRequest change = new() { Image = image, Snapshot = one.Record.Id };
-            change.Set[RecoveryMark.Label] = RecoveryMark.ValueFor(one.MarkedAt);
+            change.Set[RecoveryMark.Label] = RecoveryMark.ValueFor(RecoveryMark.Of(session.Map, one));
             session.Cluster.RenewTimeout();
             ClusterSession.Require(await session.Cluster.Images.ChangeLabelsAsync(change),
                 $"snapshot '{spec.Live}@{one.Record.Name}' keeps its mark");

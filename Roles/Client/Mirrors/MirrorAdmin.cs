@@ -75,18 +75,25 @@ internal sealed class MirrorAdmin(MonCalls calls, MirrorImages images)
 
     /// <summary>Makes the standbys ordinary images that equal the base, and the series their primary.</summary>
     /// <returns>The series just before that, with the recovery point; null = it was a primary already.</returns>
-    public async ReactorTask<SeriesRecord?> PromoteAsync(ulong series, bool force) =>
-        (await FindAsync(series)).Record.Role is SeriesRole.Primary ? null
-            : await EndAsync(series, MirrorChange.Promote, force, "promoted");
+    public async ReactorTask<SeriesRecord?> PromoteAsync(ulong series, bool force)
+    {
+        SeriesRecord before = (await FindAsync(series)).Record;
+        if (before.Role is SeriesRole.Primary) { return null; }
+        await RequireTrustedBaseAsync(before);
+        return await EndAsync(series, MirrorChange.Promote, force, "promoted");
+    }
 
     /// <summary>Makes the standbys ordinary images that equal the base, and forgets the series.</summary>
     public async ReactorTask RemoveAsync(ulong series)
     {
-        if (MirrorRules.HasNoState((await FindAsync(series)).Record))
+        SeriesRecord before = (await FindAsync(series)).Record;
+        if (MirrorRules.HasNoState(before))
         {
             _ = await AskAsync(new() { Change = MirrorChange.Remove, Series = series }, "removed");
+            return;
         }
-        else { _ = await EndAsync(series, MirrorChange.Remove, force: true, "removed"); }
+        await RequireTrustedBaseAsync(before);
+        _ = await EndAsync(series, MirrorChange.Remove, force: true, "removed");
     }
 
     /// <summary>Ends a mirror without a rollback, even if its series is lost. The images are left unfinished.</summary>
@@ -96,6 +103,23 @@ internal sealed class MirrorAdmin(MonCalls calls, MirrorImages images)
             .Select(one => new MirrorMember { Image = one.Id.Value });
         _ = await AskAsync(new() { Change = MirrorChange.Remove, Series = series, Force = true, Members = { marked } },
             "removed");
+    }
+
+    /// <summary>Refuses a rollback to a snapshot from before a recovery while the mirror still runs. Its next cycle
+    /// replaces that snapshot, which a stopped mirror never would.</summary>
+    private async ReactorTask RequireTrustedBaseAsync(SeriesRecord series)
+    {
+        ClusterMap map = calls.Mon.Map;
+        if (series.Role is not SeriesRole.Standby || map.Pools.All(pool => pool.RecoveredAt == 0)) { return; }
+        if (MirrorRules.IsHeir(series, map.Cluster!)) { return; } // a planned switch rolls nothing back
+        foreach (MirrorMember member in series.Members)
+        {
+            if (await FindCompleteAsync(series, member) is not { MarkedAt: > 0, Record: { } marked }) { continue; }
+            string name = $"{(await images.MapAsync()).FullName(new ImageId(marked.Image))}@{marked.Name}";
+            throw new OperatorException(ExitCode.WrongState, $"a recovery may have changed {name}, so the mirror was "
+                + "left running: wait for its next cycle, which repairs the standby from the repository, or run "
+                + $"'fastblock snap trust {name}' and check the result");
+        }
     }
 
     private async ReactorTask<SeriesRecord> EndAsync(ulong id, MirrorChange change, bool force, string done)

@@ -1,5 +1,3 @@
-using System.Linq;
-using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -10,20 +8,15 @@ namespace Fastblock.Roles.Mon.State;
 /// wrong.</summary>
 internal static class UnsafeBases
 {
-    public static bool Contain(ClusterMap map, SnapshotRecord snapshot) => LastRecovery(map, snapshot) > snapshot.Id;
+    public static bool Contain(ClusterMap map, SnapshotRecord snapshot) =>
+        RecoveryMark.LastRecovery(map, snapshot) > snapshot.Id;
 
     /// <returns>The revision of the recovery whose <see cref="RecoveryMark"/> the snapshot has; 0 = none.</returns>
     public static ulong MarkedAt(MonStore store, SnapshotRecord snapshot)
     {
-        ulong revision = LastRecovery(store.Map, snapshot);
+        ulong revision = RecoveryMark.LastRecovery(store.Map, snapshot);
         if (revision <= snapshot.Id) { return 0; }
         _ = store.LabelsOf(snapshot.Image, snapshot.Id).TryGetValue(RecoveryMark.Label, out string? trusted);
         return trusted == RecoveryMark.ValueFor(revision) ? 0 : revision;
-    }
-
-    private static ulong LastRecovery(ClusterMap map, SnapshotRecord snapshot)
-    {
-        if (!map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image)) { return 0; }
-        return image.PoolsOf(snapshot.Id).Max(id => map.TryGetPool(id, out PoolInfo? pool) ? pool.RecoveredAt : 0);
     }
 }

@@ -162,10 +162,13 @@ public sealed class CloneDecisionTests : SnapFixture
             changes.DoubtSnapshots(Image(A).Pool, allMonsKnow: true);
             Mon.Apply(changes);
             Refused(Clone($"x{recovery}", A, _gold), StatusWrongState, "snap trust");
+            SnapshotStatus ofOlderMonitor = new(List().Snapshots[0]) { MarkedAt = 0 };
+            Assert.Equal(List().Snapshots[0].MarkedAt, RecoveryMark.Of(Mon.Map, ofOlderMonitor));
             LabelChangeRequest trust = new() { Image = A, Snapshot = _gold };
             trust.Set[RecoveryMark.Label] = RecoveryMark.ValueFor(List().Snapshots[0].MarkedAt);
             Ok(Mon.Do(new() { LabelChange = trust }));
             Assert.Equal((0UL, true), (List().Snapshots[0].MarkedAt, List().Snapshots[0].UnsafeBase));
+            Assert.Equal(0UL, RecoveryMark.Of(Mon.Map, List().Snapshots[0]));
             _ = Make($"x{recovery}", A, _gold);
         }
     }
