@@ -269,7 +269,9 @@ internal static class ImageKeySubcommands
             json.WriteString("kind", NameOf(key.Kind));
             json.WriteEndObject();
         }, output => output.WriteLine($"{done}: {key.Text}"));
-        if (isRotation) { await SavedKeys.TellOfOldKeyAsync(session, spec); }
+        if (!isRotation) { return ExitCode.Ok; }
+        await SavedKeys.TellOfOldKeyAsync(session, spec);
+        await ParentKeyRule.TellOfClonesAsync(session, spec, image);
         return ExitCode.Ok;
     }
 
@@ -295,6 +297,7 @@ internal static class ImageKeySubcommands
             json.WriteEndObject();
         }, output => output.WriteLine($"key {number} of image '{spec}' removed: {EffectOfRemoval(record, number)}"));
         await SavedKeys.TellOfOldKeyAsync(session, spec);
+        await ParentKeyRule.TellOfClonesAsync(session, spec, image);
         return ExitCode.Ok;
     }
 

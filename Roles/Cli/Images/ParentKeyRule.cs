@@ -1,4 +1,6 @@
+using System;
 using System.CommandLine;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -28,6 +30,19 @@ internal static class ParentKeyRule
         if (await OpensAsync(session, key, parent)) { return; }
         throw new OperatorException(ExitCode.WrongState, $"the new key of clone '{clone}' is not known to open its "
             + $"parent, and would reveal the data keys of all its ancestors: {otherWay}, or give --share-parent-key");
+    }
+
+    /// <summary>Tells the operator that a key that a parent has lost still leads to its data key. That is no reason to
+    /// refuse: a leaked key must go at once, and the clones can only follow their parent.</summary>
+    public static async ReactorTask TellOfClonesAsync(ClusterSession session, ImageSpec spec, ImageInfo parent)
+    {
+        if (parent.Snapshots.Live.Length == 0) { return; }
+        ControlReply snapshots = await session.Snapshots.ListAsync(new() { Image = parent.Id.Value });
+        bool hasClones = parent.Snapshots.Hidden.Length > 0
+            || snapshots.SnapshotListResult?.Snapshots.Any(one => one.Clones > 0) is true;
+        if (!hasClones) { return; }
+        Console.Error.WriteLine($"fastblock: a clone that has the old key still reveals the data key of '{spec}': "
+            + $"change the keys of those that 'fastblock image children {spec} --descendants' lists");
     }
 
     /// <returns>False also for a parent that was removed, or that this client may not read.</returns>

@@ -174,6 +174,7 @@ public sealed class CloneTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try(Rotate).Refused(5, "image cp");
         rig.Run($"fastblock image key add vol/p --image-key p.key --new-key other.key; {Rotate}");
         rig.Run("""
+            fastblock image key rm vol/p 1 2> told; grep 'image children vol/p' told
             fastblock image flatten vol/p1 --image-key other.key
             fastblock image key add vol/p1 --image-key other.key --new-key own.key
             """);
