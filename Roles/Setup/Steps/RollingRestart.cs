@@ -104,6 +104,7 @@ internal sealed class RollingRestart(ThisHost host)
             if (due.Count > 0 && !present.Cluster!.HasOwnLevel)
             {
                 UpgradeCheck.Require(Cluster.Ask(new ControlRequest { Versions = new() }).VersionsResult);
+                MarkedSnapshots.RequireNone(Cluster.Read(MarkedSnapshots.FindOpenAsync));
             }
             using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]));
             if (due.Count > 0) { Cluster.Until("the turn", turn.WhyNotAsync); }
