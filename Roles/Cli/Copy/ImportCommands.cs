@@ -97,7 +97,8 @@ internal static class ImportCommands
         await target.ResizeAsync(source.SizeBytes);
         await target.SetSectorsAsync(sectorBytes);
         await target.MarkAsync(null);
-        return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
+        CopyResult result = new(file.Name, $"{spec}", source.SizeBytes, bytes, from) { SectorBytes = sectorBytes };
+        return result.Print(run.Json, "imported as");
     }
 
     /// <summary>Refuses, before the work, sectors that the image could not get at its end.</summary>

@@ -14,7 +14,8 @@ public sealed class SectorTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Run("""
             truncate -s 8M a.raw; printf 'g\nn\n\n\n\nw\n' | fdisk -b 4096 a.raw
             qemu-img convert -O qcow2 a.raw a.qcow2
-            fastblock image import a.qcow2 vol/a; cat a.raw | fastblock image import - vol/piped
+            fastblock image import a.qcow2 vol/a | grep 'sectors of 4096 bytes'
+            cat a.raw | fastblock image import - vol/piped
             fastblock snap create vol/a@1; fastblock snap create vol/a@2; fastblock image cp vol/a@1 vol/copy
             fastblock image export-diff vol/a@1 - | fastblock image import-diff - vol/diff
             fastblock repo add safe $PWD/safe --out safe.repo

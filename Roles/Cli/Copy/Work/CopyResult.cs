@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -11,6 +12,9 @@ namespace Fastblock.Roles.Cli.Copy.Work;
 /// <param name="ResumedAt">Offset at which it went on with the work of an earlier run, or 0.</param>
 internal sealed record CopyResult(string Source, string Target, long SizeBytes, long DataBytes, long ResumedAt)
 {
+    /// <summary>The sectors that an import has found. People are told of unusual ones.</summary>
+    public int SectorBytes { get; init; } = Units.SectorBytes;
+
     /// <summary>Refuses --json where stdout takes the data.</summary>
     public static void RequirePrintable(ParseResult parsed, string path)
     {
@@ -29,6 +33,7 @@ internal sealed record CopyResult(string Source, string Target, long SizeBytes, 
     }
 
     public string Amounts => $"size {SizeText.Format(SizeBytes)}, {SizeText.Format(DataBytes)} copied"
+        + (SectorBytes == Units.SectorBytes ? "" : $", sectors of {SectorBytes} bytes")
         + (ResumedAt > 0 ? $", resumed at {SizeText.Format(ResumedAt)}" : "");
 
     public void WriteFields(Utf8JsonWriter json)
