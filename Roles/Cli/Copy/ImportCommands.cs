@@ -79,6 +79,7 @@ internal static class ImportCommands
         }
         IDiskReader reader = await run.BlockAsync(() => DiskFormats.Open(file, format, sizeBytes));
         int sectorBytes = SectorOption.Of(run.Parsed) ?? await run.BlockAsync(() => DiskSectors.Of(file, reader));
+        if (reader is RawReader raw) { raw.SectorBytes = sectorBytes; }
         using SourceFile source = await run.BlockAsync(
             () => new SourceFile(run, file, reader, DiskKind.Of(file.Name, format).Format ?? DiskFormats.Raw));
         bool isSizeOpen = sizeBytes == 0 && reader is RawReader { IsStream: true };
@@ -96,7 +97,8 @@ internal static class ImportCommands
         await target.ResizeAsync(source.SizeBytes);
         await target.SetSectorsAsync(sectorBytes);
         await target.MarkAsync(null);
-        return new CopyResult(file.Name, $"{spec}", source.SizeBytes, bytes, from).Print(run.Json, "imported as");
+        CopyResult result = new(file.Name, $"{spec}", source.SizeBytes, bytes, from) { SectorBytes = sectorBytes };
+        return result.Print(run.Json, "imported as");
     }
 
     /// <summary>Refuses, before the work, sectors that the image could not get at its end.</summary>
