@@ -85,7 +85,7 @@ internal static class OsdSharedCommand
     {
         lock (root)
         {
-            ParseResult parsed = root.Parse(arguments);
+            ParseResult parsed = root.Parse(arguments, CommandRun.Parser);
             return parsed.Errors.Count == 0 ? parsed
                 : throw new OperatorException(ExitCode.Usage, parsed.Errors[0].Message);
         }

@@ -33,8 +33,9 @@ internal static class CompleteCommand
             Command root = parsed.RootCommandResult.Command;
             Completion completion = new(root, parsed.GetRequiredValue(line));
             string[] repo = completion.Repo is null ? [] : ["--repo", completion.Repo];
-            completion.Find(withClients =>
-                TryAsk(root.Parse([.. completion.CommonWords, "backup", "ls", .. repo]), completion, withClients));
+            completion.Find(withClients => TryAsk(
+                root.Parse([.. completion.CommonWords, "backup", "ls", .. repo], CommandRun.Parser), completion,
+                withClients));
             CommandOutput.Print(parsed.GetValue(CommonOptions.Json), writer =>
             {
                 writer.WriteStartObject();

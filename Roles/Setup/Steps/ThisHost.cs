@@ -211,8 +211,7 @@ internal sealed class ThisHost : IDisposable
     {
         string seconds = Cluster.Timeout.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
         ParseResult other = _parsed.RootCommandResult.Command.Parse(
-            [.. arguments, "--config", Files.Config, "--timeout", seconds],
-            new ParserConfiguration { ResponseFileTokenReplacer = null });
+            [.. arguments, "--config", Files.Config, "--timeout", seconds], CommandRun.Parser);
         if (other.Errors.Count > 0) { throw new OperatorException(ExitCode.Usage, other.Errors[0].Message); }
         TextWriter output = Console.Out;
         Console.SetOut(TextWriter.Null);

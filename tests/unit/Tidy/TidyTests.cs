@@ -88,6 +88,18 @@ public sealed class TidyTests
     }
 
     [Fact]
+    public void No_command_line_is_parsed_with_files_of_arguments()
+    {
+        foreach ((string path, string text) in SourceFiles.Product())
+        {
+            foreach (Match call in Regex.Matches(text, @"\b(?:root|Root|Command)\.Parse\([^;]*;"))
+            {
+                Assert.True(call.Value.Contains("Parser)", StringComparison.Ordinal), $"{path}: {call.Value}");
+            }
+        }
+    }
+
+    [Fact]
     public void The_exceptions_still_exist() =>
         Assert.All(Edges, edge => Assert.True(File.Exists(RepositoryFiles.PathOf(edge.File.Split('/'))), edge.File));
 
