@@ -20,7 +20,11 @@ internal static class CertificateText
         return kept.ToString();
     }
 
-    /// <summary>Returns a stored text without its other parts. One without a certificate stays, and so stays unusable:
-    /// an empty one would mean the authorities of the system.</summary>
-    public static string Clean(string pem) => Extract(pem) is { Length: > 0 } kept ? kept : pem;
+    /// <summary>Returns a stored text without its other parts. One without a certificate stays unusable, since an empty
+    /// one would mean the authorities of the system.</summary>
+    public static string Clean(string pem)
+    {
+        string kept = Extract(pem);
+        return kept.Length > 0 || pem.Length == 0 ? kept : "no certificate";
+    }
 }

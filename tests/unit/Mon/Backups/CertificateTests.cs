@@ -35,6 +35,11 @@ public sealed class CertificateTests : SeriesFixture
         add.RepoAdd.Access.Ca = Combined;
         Ok(Mon.Do(add));
         Assert.Equal(Server + Root, Stored().Ca);
+
+        add = NewRepo("vault");
+        add.RepoAdd.Access.Ca = Key;
+        Ok(Mon.Do(add));
+        Assert.Equal("no certificate", Stored().Ca);
     }
 
     [Fact]
