@@ -289,7 +289,7 @@ sub try_to_end ($storeid, $spec, $image, $attachment) {
     } else {
         return if members()->%* || !has_died_writing($storeid, $spec, $image, $host);
     }
-    return fastblock($storeid, ['image', 'detach', $spec, '--host', $host]);
+    return fastblock($storeid, ['image', 'detach', $spec, '--host', $host, '--force']);    # it may just have left
 }
 
 # Returns the attachments that have stayed.

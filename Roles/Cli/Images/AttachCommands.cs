@@ -52,9 +52,10 @@ internal static class AttachCommands
         Argument<string> spec = ImageCommand.SpecArgument();
         Option<string?> host = HostOption(isRequired: false);
         Option<bool> all = new("--all") { Description = "All attached hosts." };
+        Option<bool> force = new("--force") { Description = "Succeed even if the image does not know this host." };
         return new ManualCommand("detach",
             "Cut a host off from an image: when this ends, every PG refuses its writes. The host need not answer.",
-            "fastblock image detach vol/demo --host host1") { spec, host, all }.Does(parsed =>
+            "fastblock image detach vol/demo --host host1") { spec, host, all, force }.Does(parsed =>
         {
             ImageSpec image = ImageSpec.Parse(parsed.GetRequiredValue(spec));
             ImageDetachRequest request = (parsed.GetValue(host), parsed.GetValue(all)) switch
@@ -63,7 +64,7 @@ internal static class AttachCommands
                 ({ } name, false) => new() { Host = ParseHost(name) },
                 _ => throw new OperatorException(ExitCode.Usage, "image detach: give either --host NAME or --all"),
             };
-            return ClusterSession.Run(parsed, session => DetachAsync(session, image, request));
+            return ClusterSession.Run(parsed, session => DetachAsync(session, image, request, parsed.GetValue(force)));
         });
     }
 
@@ -92,7 +93,7 @@ internal static class AttachCommands
     }
 
     private static async ReactorTask<ExitCode> DetachAsync(ClusterSession session, ImageSpec spec,
-        ImageDetachRequest request)
+        ImageDetachRequest request, bool isForced)
     {
         ImageInfo before = (await ImageShowCommands.FindAsync(session, spec, "--manage")).Image;
         request.Image = before.Id.Value;
@@ -101,10 +102,10 @@ internal static class AttachCommands
         ClusterSession.Require(await AdminOf(session).DetachAsync(request), $"detaching '{spec}'");
         ImageInfo after = session.Mon.Map.TryGetImage(before.Id, out ImageInfo? now) ? now : new();
         // Checked last: an unknown name ends nothing, but its request completes an earlier detach.
-        if (name is not null)
+        if (name is not null && !isForced)
         {
-            new KnownUsers(now ?? before, spec)
-                .RequireKnown(name, session.Mon.Map.Cluster, "nobody was detached; check the name");
+            new KnownUsers(now ?? before, spec).RequireKnown(name, session.Mon.Map.Cluster,
+                "nobody was detached; add --force if the name is right");
         }
         AttachmentRecord[] left = after.Attachments.All, ended =
             Array.FindAll(before.Attachments.All, one => request.All || HostName.MayBeSame(one.Host, request.Host));

@@ -36,10 +36,12 @@ internal sealed class KnownUsers(ImageInfo image, ImageSpec spec)
     /// <param name="advice">Ends the message.</param>
     public void RequireKnown(WriterChoice name, ClusterInfo? cluster, string advice)
     {
-        // Monitors remember former users only from this level on. Before it, a repetition looks like a mistake.
-        if (cluster is not { HasOwnLevel: true } || Array.Exists(_users, name.Matches)) { return; }
+        if (Array.Exists(_users, name.Matches)) { return; }
         string[] present = HostsOf([.. image.ListWriters(),
             .. image.Attachments.All.Select(one => new WriterRecord { Host = one.Host })]);
+        // Below this level no former users are stored, so a repetition looks like a mistake. It passes if no user is
+        // left that could have been meant.
+        if (cluster is not { HasOwnLevel: true } && present.Length == 0) { return; }
         string users = present.Length == 0 ? "no host uses it" : $"it is used by {string.Join(", ", present)}";
         throw new OperatorException(ExitCode.NotFound, $"image '{spec}' knows no {name}, and {users}: {advice}");
     }

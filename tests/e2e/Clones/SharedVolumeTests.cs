@@ -86,6 +86,7 @@ public sealed class SharedVolumeTests(BackupRig rig) : IClassFixture<BackupRig>
             fastblock image attach vol/d --host db.east; fastblock image attach vol/d --host db.west --read-only
             """);
         rig.Try("fastblock image detach vol/d --host bd.east").Refused(3, "it is used by db.east, db.west");
+        Assert.Equal(2, Json("image detach vol/d --host never --force").GetProperty("attachments").GetArrayLength());
         Assert.Equal(1, Json("image detach vol/d --host db.west").GetProperty("detached").GetArrayLength());
         rig.Try("fastblock image detach vol/d --host db").Refused(3, "give the full name");
         JsonElement repeated = Json("image detach vol/d --host db.west");
