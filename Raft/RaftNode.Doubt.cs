@@ -15,6 +15,15 @@ internal sealed partial class RaftNode
     /// <summary><see cref="Doubt.End"/>, until the durable log reaches it; default = no doubt.</summary>
     private LogEnd _doubtedEnd;
 
+    /// <summary>True if the last round of pre-votes had a majority, and failed only by doubts.</summary>
+    private bool _wasHeldUp;
+
+    /// <summary>Time of the last request of a candidate that has met doubts, and has a longer log.</summary>
+    private long _outrunAt = long.MinValue;
+
+    /// <summary>True if this node would lead, were it not for doubts. It has the longest log of a majority.</summary>
+    public bool IsHeldUpByDoubts => _wasHeldUp && _role == RaftRole.PreCandidate;
+
     /// <summary>True if this node may have acknowledged entries that its log lacks.</summary>
     public bool IsInDoubt => _doubtedEnd != default;
 
@@ -54,6 +63,15 @@ internal sealed partial class RaftNode
         _term = promised.Term;
         _vote = promised.Vote ?? NodeId.None;
     }
+
+    private void NoteCandidate(in RaftMessage request, long now)
+    {
+        bool isLonger = new LogEnd(request.LogTerm, request.Index) > new LogEnd(_log.LastTerm, _log.LastIndex);
+        if (isLonger && request.Is(MessageFlags.Doubt)) { _outrunAt = now; }
+    }
+
+    /// <summary>True if a running member waits for doubts with a longer log. It would lose less by going on.</summary>
+    private bool IsOutrun(long now) => _outrunAt > now - (2 * _electionTimeout);
 
     /// <summary>Flags of the reply to a request for a vote or a pre-vote.</summary>
     private MessageFlags FlagsOfVote(in RaftMessage request, bool granted)

@@ -191,6 +191,7 @@ internal sealed partial class RaftNode
     private void PreCampaign(long now, Effects effects)
     {
         ForgetLeader(effects);
+        _wasHeldUp = _role == RaftRole.PreCandidate && HasMajority(preVote: true);
         _takesLateVotes = _role == RaftRole.Candidate || (_role == RaftRole.PreCandidate && _takesLateVotes);
         _role = RaftRole.PreCandidate;
         MessageFlags doubts = FlagOfDoubts();
@@ -261,8 +262,9 @@ internal sealed partial class RaftNode
         Send(in reply, effects);
     }
 
-    private void OnPreVoteRequest(in RaftMessage request, Effects effects)
+    private void OnPreVoteRequest(in RaftMessage request, long now, Effects effects)
     {
+        NoteCandidate(in request, now);
         bool granted = request.Term > _term && MayVoteFor(in request);
         RaftMessage reply = Message(MessageKind.PreVoteReply, request.From);
         reply.Term = granted ? request.Term : _term; // a refusal carries this node's term, a grant the requested one
@@ -328,9 +330,11 @@ internal sealed partial class RaftNode
         }
     }
 
-    /// <summary>True if the configuration's majority has granted its vote, this node included, and no doubt
-    /// stands against that.</summary>
-    private bool Wins(bool preVote)
+    private bool Wins(bool preVote) => HasMajority(preVote)
+        && OutweighsDoubts(_members.Voters, preVote) && OutweighsDoubts(_members.Outgoing, preVote);
+
+    /// <summary>True if the configuration's majority has granted its vote, this node included.</summary>
+    private bool HasMajority(bool preVote)
     {
         ReadOnlySpan<NodeId> all = _members.All;
         Span<long> values = stackalloc long[all.Length];
@@ -338,7 +342,6 @@ internal sealed partial class RaftNode
         {
             values[i] = BallotOf(all[i], preVote) is Ballot.Granted or Ballot.Doubtful ? 1 : 0;
         }
-        return MajorityOf(values, own: 1, SabotageKind.ElectByIncomingOnly) > 0
-            && OutweighsDoubts(_members.Voters, preVote) && OutweighsDoubts(_members.Outgoing, preVote);
+        return MajorityOf(values, own: 1, SabotageKind.ElectByIncomingOnly) > 0;
     }
 }

@@ -27,12 +27,13 @@ internal sealed partial class RaftNode
 
     /// <summary>Makes this node the leader without an election, in the same incarnation. Only safe if no other member
     /// ever takes part again: this log may lack what they have committed.</summary>
-    /// <returns>False if the log or the state is incomplete.</returns>
+    /// <returns>False if the log or the state is incomplete, or a running member has more.</returns>
     public bool TryTakeOver(long now, Effects effects)
     {
         if (_isSuspended || _needsState || _lostLog || _voteFloor != default) { return false; }
         if (IsLeader && IsAlone) { _forcedTerm = default; } // from now on, members may join
         if (IsLeader || (_term == _forcedTerm && _term != default && TakesVotes)) { return true; }
+        if (IsOutrun(now)) { return false; }
         _forcedTerm = _term.Next;
         Campaign(transfer: false, now, effects);
         return true;

@@ -191,7 +191,7 @@ internal sealed partial class RaftNode
             case MessageKind.Append: OnAppend(in message, entries, configs, now, effects); break;
             case MessageKind.AppendReply: OnAppendReply(in message, now, effects); break;
             case MessageKind.VoteRequest: OnVoteRequest(in message, now, effects); break;
-            case MessageKind.PreVoteRequest: OnPreVoteRequest(in message, effects); break;
+            case MessageKind.PreVoteRequest: OnPreVoteRequest(in message, now, effects); break;
             case MessageKind.VoteReply: OnVoteReply(in message, now, effects); break;
             case MessageKind.PreVoteReply: OnPreVoteReply(in message, now, effects); break;
             case MessageKind.TimeoutNow: OnTimeoutNow(in message, now, effects); break;

@@ -104,6 +104,9 @@ internal sealed partial class RaftGroup : IHeartbeatView
     /// <inheritdoc cref="RaftNode.IsInDoubt"/>
     public bool IsInDoubt => _node.IsInDoubt;
 
+    /// <inheritdoc cref="RaftNode.IsHeldUpByDoubts"/>
+    public bool IsHeldUpByDoubts => _node.IsHeldUpByDoubts;
+
     /// <summary>Number of messages that only corruption or a bug can explain.</summary>
     public long Violations { get; private set; }
 

@@ -14,6 +14,11 @@ internal sealed partial class RaftHost
     /// <summary>Tells whether the operator has given a member of a group up; null = the role does not know.</summary>
     public Func<PgId, GroupMember, bool>? IsGivenUp { get; set; }
 
+    /// <summary>True if the cut tail may have held promises of a replica that votes alone, so that no election can
+    /// resolve its doubt. Ask before <see cref="SettleDamageAsync"/>.</summary>
+    public bool HasCutOnlyCopy => DiskLog.HasCutTail
+        && _stored.Exists(stored => stored.Members.Voters.Length == 1 && DoubtOfTail(stored) != default);
+
     private async ReactorTask<Errno> SettleCutTailAsync()
     {
         if (!DiskLog.HasCutTail) { return Errno.None; }

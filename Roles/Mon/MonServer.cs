@@ -187,6 +187,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _diskLog!.StartCleaner(_host, mover: null);
         _host.OnFailed = error => OnFailed?.Invoke($"the device failed: {ErrnoText.Of(error)}");
         _host.WhyTooOld = WhyMonitorTooOld;
+        _host.IsGivenUp = (_, member) => IsGivenUp(member);
         _leadership.IsRunning = true;
         _host.Start();
         _lastTick = _leaderSeen = _reactor.NowNanos;
@@ -317,6 +318,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         if (Group is null) { return; }
         _orders!.OnTick();
         TendAlone(nowNanos);
+        TellOfAwaited(nowNanos);
         TendMove(nowNanos);
         SeekWhenAlone(nowNanos);
         AskAbsentMembers(nowNanos);

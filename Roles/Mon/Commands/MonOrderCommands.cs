@@ -89,7 +89,7 @@ internal static class MonOrderCommands
                 case AloneState.Done: return label.NodeId;
                 case AloneState.HasMajority:
                     throw new OperatorException(ExitCode.WrongState, "mon alone: the monitors have a leader, so "
-                        + "nothing was changed: 'fastblock mon rm' removes one that is lost");
+                        + "none was removed: 'fastblock mon rm' removes one that is lost");
                 case AloneState.Incomplete:
                     throw new OperatorException(ExitCode.WrongState, "mon alone: this monitor's store is incomplete: "
                         + "use another monitor, or 'fastblock mon restore'");

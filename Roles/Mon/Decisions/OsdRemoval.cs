@@ -61,8 +61,7 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
                 return Refuse(ControlStatus.StatusAgain, $"osd.{silent.Value} has not reported its replicas yet");
             }
             // The removal gives up the vote that the PG waits for, and the others then elect a leader.
-            bool isAwaited = AwaitedVoters.Of(facts, pg).Exists(voter => voter.Osd == osd.Id);
-            if (isAwaited && pg.Undecided(Map).Count == 0) { continue; }
+            if (AwaitedVoters.IsOnlyAwaited(facts, pg, osd.Id) && pg.Undecided(Map).Count == 0) { continue; }
             if (HasVotes(pg) && facts.LeaderStat(pg) is null && !leaderless.Contains(pg, nowNanos))
             {
                 return Refuse(ControlStatus.StatusAgain,

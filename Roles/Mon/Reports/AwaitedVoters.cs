@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -12,20 +13,9 @@ namespace Fastblock.Roles.Mon.Reports;
 /// </summary>
 internal static class AwaitedVoters
 {
-    /// <summary>Returns the voters that are down, if the PG would go on once they are back or removed.</summary>
-    public static List<PgMember> Of(MonFacts facts, PgInfo pg)
-    {
-        if (pg.Recovery is { IsPending: true } || facts.LeaderStat(pg) is not null) { return []; }
-        IReadOnlyList<PgMember> outgoing = pg.Reported?.Outgoing ?? [];
-        List<PgMember> voters = [.. pg.Voters.Union(outgoing)];
-        List<PgMember> present = voters.FindAll(
-            voter => facts.IsUp(voter) && facts.StatOf(pg, voter) is { Whole: true, Role: PgRole.Candidate });
-        if (!present.Exists(voter => facts.StatOf(pg, voter)!.InDoubt)) { return []; }
-        bool hasMajority = IsMajority(present, pg.Voters) && (outgoing.Count == 0 || IsMajority(present, outgoing));
-        bool mayGetPermit = voters.Count == 2 && pg.MayGoAlone(present[0]);
-        if (!hasMajority && !mayGetPermit) { return []; }
-        return voters.FindAll(voter => !facts.IsUp(voter) && !facts.IsGivenUp(pg, voter));
-    }
+    /// <summary>True if a PG waits for the OSD, and complete replicas go on once it is removed.</summary>
+    public static bool IsOnlyAwaited(MonFacts facts, PgInfo pg, OsdId osd) =>
+        Of(facts, pg, IsCompleteCandidate).Exists(voter => voter.Osd == osd);
 
     /// <summary>Returns the details of <see cref="HealthCode.OsdAwaited"/>.</summary>
     public static async ReactorTask<List<string>> ListAsync(MonFacts facts)
@@ -34,7 +24,7 @@ internal static class AwaitedVoters
         foreach (PgInfo pg in facts.Map.Pgs)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
-            foreach (PgMember voter in Of(facts, pg))
+            foreach (PgMember voter in Of(facts, pg, static stat => IsCompleteCandidate(stat) || stat.InDoubt))
             {
                 waiting[voter.Osd.Value] = waiting.GetValueOrDefault(voter.Osd.Value) + 1;
             }
@@ -48,6 +38,27 @@ internal static class AwaitedVoters
         return lines;
     }
 
-    private static bool IsMajority(List<PgMember> present, IReadOnlyList<PgMember> voters) =>
-        voters.Count(present.Contains) > voters.Count / 2;
+    /// <summary>Returns the voters that are down, if only doubts keep the others from going on.</summary>
+    /// <param name="votes">Tells which of the running replicas count.</param>
+    private static List<PgMember> Of(MonFacts facts, PgInfo pg, Predicate<PgStat> votes)
+    {
+        if (pg.Recovery is { IsPending: true } || facts.LeaderStat(pg) is not null) { return []; }
+        IReadOnlyList<PgMember> outgoing = pg.Reported?.Outgoing ?? [];
+        List<PgMember> voters = [.. pg.Voters.Union(outgoing)];
+        List<PgMember> present = voters.FindAll(Votes);
+        if (!present.Exists(voter => facts.StatOf(pg, voter)!.InDoubt)) { return []; }
+        // The target may be in force, under a leader that did not live to report it.
+        bool hasTarget = pg.IsSettled || IsMajority(pg.Members, Votes);
+        bool hasMajority = IsMajority(pg.Voters, Votes) && (outgoing.Count == 0 || IsMajority(outgoing, Votes));
+        bool mayGetPermit = voters.Count == 2 && pg.MayGoAlone(present[0]);
+        if (!hasTarget || !(hasMajority || mayGetPermit)) { return []; }
+        return voters.FindAll(voter => !facts.IsUp(voter) && !facts.IsGivenUp(pg, voter));
+
+        bool Votes(PgMember member) => facts.IsUp(member) && facts.StatOf(pg, member) is { } stat && votes(stat);
+    }
+
+    private static bool IsCompleteCandidate(PgStat stat) => stat is { Whole: true, Role: PgRole.Candidate };
+
+    private static bool IsMajority(IReadOnlyList<PgMember> voters, Func<PgMember, bool> counts) =>
+        voters.Count(counts) > voters.Count / 2;
 }

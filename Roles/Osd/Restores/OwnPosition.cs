@@ -34,15 +34,15 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
 
     /// <summary>Records a new run. Call it when the log is open, before its damage is acknowledged.</summary>
     /// <param name="mayLackTail">True if damage may have taken the end of the run before.</param>
+    /// <param name="lastCutBatch">A witness may remember batches up to this one, which the log has cut off.</param>
     /// <returns>None, or the device's error.</returns>
-    public ReactorTask<Errno> BeginRunAsync(bool mayLackTail)
+    public ReactorTask<Errno> BeginRunAsync(bool mayLackTail, ulong lastCutBatch)
     {
         ShardSuperblock stored = shard.Layout.Superblock;
         ulong id = Sabotage.Is(SabotageKind.RunsCounted) ? stored.Generation : shard.Reactor.Prng.Next() | 1;
         Batch = stored.GenerationFirstBatch - 1;
         ShardRuns runs = stored.Runs ?? RecallLine();
-        // A witness may remember a batch of the cut tail. That makes the device no old copy: its replicas doubt.
-        ulong first = Math.Max(stored.GenerationFirstBatch, shard.SharedLog.LastCutBatch + 1);
+        ulong first = Math.Max(stored.GenerationFirstBatch, lastCutBatch + 1);
         return StoreAsync(runs.Begin(id, first, mayLackTail));
     }
 

@@ -75,11 +75,6 @@ internal sealed partial class OsdShard
         await NoteDamageAsync(replay);
         if (objects is not { } loaded) { return $"shard {Index}: the device cannot be read"; }
         Errno placed = await SharedLog.UsePlacesAsync(Objects);
-        // Replicas that vote by their ends must not be those of an old copy.
-        bool mayLackTail = SharedLog.IsDamaged && !replay.Ends.FollowDamageOf(SharedLog);
-        // An interrupted start has cut off a tail, and nothing tells how far that reached.
-        mayLackTail |= SharedLog is { HasCutTail: true, IsCutTailKnown: false, LastCutBatch: 0 };
-        if (placed == Errno.None) { placed = await Copies.Own.BeginRunAsync(mayLackTail); }
         if (placed != Errno.None) { return $"shard {Index}: its superblock cannot be written ({placed})"; }
         if (loaded.Damaged > 0)
         {
@@ -102,6 +97,8 @@ internal sealed partial class OsdShard
             OnPeerEnding = Pairs.LookSoon,
             OnLinkUp = link => Outliers.OnLinkUp(link),
         };
+        Errno begun = await BeginRunAsync(replay);
+        if (begun != Errno.None) { return $"shard {Index}: its superblock cannot be written ({begun})"; }
         Outliers = new OutlierWatch(this, meter, Log)
         {
             FloorNanos = _options.OutlierNanos,
@@ -124,6 +121,20 @@ internal sealed partial class OsdShard
         Copies.Aside.Recall();
         FindLeftovers();
         return null;
+    }
+
+    /// <summary>Records the run, with what a witness may remember of the one before although the log lacks it.
+    /// </summary>
+    private ReactorTask<Errno> BeginRunAsync(RaftReplay replay)
+    {
+        // Replicas that vote by their ends must not be those of an old copy.
+        bool mayLackTail = SharedLog.IsDamaged && !replay.Ends.FollowDamageOf(SharedLog);
+        // A witness that remembers a cut batch proves that it was promised. Doubts mend that, unless no other replica
+        // has it. The device then counts as an old copy, so that the loss is an error.
+        if (Host.HasCutOnlyCopy) { return Copies.Own.BeginRunAsync(mayLackTail, lastCutBatch: 0); }
+        // An interrupted start has cut off a tail, and nothing tells how far that reached.
+        mayLackTail |= SharedLog is { HasCutTail: true, IsCutTailKnown: false, LastCutBatch: 0 };
+        return Copies.Own.BeginRunAsync(mayLackTail, SharedLog.LastCutBatch);
     }
 
     /// <summary>Takes part in the groups from now on. Clients must be able to connect right after the call: a shard may

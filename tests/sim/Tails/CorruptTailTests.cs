@@ -33,17 +33,20 @@ public sealed class CorruptTailTests
         bench.RequireRest();
     }
 
-    [Fact]
-    public void A_device_is_no_old_copy_because_a_peer_remembers_its_tail()
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(1, true)]
+    public void A_witness_of_the_tail_makes_a_device_an_old_copy_only_if_no_peer_can_mend_it(int osds, bool isCopy)
     {
-        using ForkBench bench = new(osds: 3);
-        WriteOnTwo(bench);
+        using ForkBench bench = new(osds);
+        bench.World.RunFor(Units.NanosPerSecond);
+        if (osds > 1) { WriteOnTwo(bench); } else { bench.Write(0); }
         LogPosition told = OnePg.ShardOf(bench.Leader).Copies.Own.Now;
         CutPowerAndCorrupt(bench, TailPart.Head, bench.Leader);
         bench.Leader.Start();
         bench.Until("the OSD starts", () => bench.Leader.IsStarted);
         ShardRuns runs = OnePg.ShardOf(bench.Leader).Copies.Own.Runs;
-        Assert.False(OwnPosition.IsForeign(runs, told, toldBatch: 0));
+        Assert.Equal(isCopy, OwnPosition.IsForeign(runs, told, toldBatch: 0));
         Assert.True(OwnPosition.IsForeign(runs, told with { Batch = told.Batch + 1 }, toldBatch: 0));
     }
 
