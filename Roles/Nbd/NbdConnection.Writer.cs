@@ -8,6 +8,7 @@ internal sealed partial class NbdConnection
     private long _ticket;
     private WriterSeat? _awaitedSeat;
     private long? _waitBeganNanos; // of the first wait: a client that asks about many busy exports waits once
+    private bool _hasMetWriter;
     private bool _isWriter;
     private bool _areWritesRefused;
 
@@ -26,7 +27,13 @@ internal sealed partial class NbdConnection
             _awaitedSeat = export.Seat;
             return null;
         }
-        _server.Log.Info($"a client gets {export.Name} read-only: another connection writes to it, and must end first");
+        // A tool that lists all exports would otherwise use up the log's lines, and hide the next writer's reason.
+        if (!_hasMetWriter)
+        {
+            _server.Log.Info($"a client gets {export.Name} read-only: another connection writes to it, and must end "
+                + "first");
+        }
+        _hasMetWriter = true;
         return export.AsReadOnly();
     }
 

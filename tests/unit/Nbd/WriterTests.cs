@@ -100,6 +100,21 @@ public sealed class WriterTests
     }
 
     [Fact]
+    public void A_client_that_asks_many_times_waits_once_and_is_logged_once()
+    {
+        Assert.Equal(None, Run(_bench, _bench.Ready(), CMD_WRITE));
+        FakeStream lister = _bench.Connect();
+        lister.Type([0, 0, 0, 3]);
+        for (int i = 0; i < 3; i++) { NbdBench.Option(lister, OPT_INFO, NbdBench.GoData("")); }
+        NbdBench.Option(lister, OPT_ABORT, []);
+        _bench.Pump();
+        Skip(NbdLimits.WriterNanos);
+        Assert.True(lister.IsClosed);
+        Assert.Single(_bench.Lines, line => line.Contains("read-only", StringComparison.Ordinal));
+        _bench.AssertAtRest();
+    }
+
+    [Fact]
     public void A_stop_ends_a_handshake_that_waits()
     {
         Assert.Equal(None, Run(_bench, _bench.Ready(), CMD_WRITE));
