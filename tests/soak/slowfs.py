@@ -2,12 +2,15 @@
 """slowfs.py FOLDER MOUNTPOINT: shows the files of FOLDER through FUSE, as slow disks. Root only.
 
 FOLDER/NAME.delay holds the milliseconds that each read and write of NAME takes, however many are under way. A negative
-number holds them until it changes. The program ends when the mount does."""
+number holds them until it changes. The program ends when the mount does, or at SIGPWR. That is a power cut: each write
+under way lands or not, by chance, and gets no answer."""
 
 import ctypes
 import errno
 import os
+import random
 import select
+import signal
 import struct
 import sys
 import time
@@ -34,10 +37,12 @@ class SlowFiles:
         self.files: dict[int, int] = {}
         self.delays: dict[int, float] = {}
         self.waiting: list[Request] = []
+        self.has_power = True
 
     def run(self) -> None:
+        signal.signal(signal.SIGPWR, self.on_power_cut)
         looked = 0.0
-        while True:
+        while self.has_power:
             if time.monotonic() - looked > 0.05:
                 looked = time.monotonic()
                 self.read_delays()
@@ -52,6 +57,16 @@ class SlowFiles:
                 return
             _, opcode, unique, node = struct.unpack_from("<IIQQ", message)
             self.take(Request(time.monotonic(), opcode, unique, node, message[IN_HEADER:]))
+        for request in self.waiting:
+            if request.opcode == WRITE and random.random() < 0.5:
+                self.write(request)
+
+    def on_power_cut(self, _signal: int, _frame: object) -> None:
+        self.has_power = False
+
+    def write(self, request: Request) -> int:
+        offset, size = struct.unpack_from("<QI", request.body, 8)
+        return os.pwrite(self.files[request.node], request.body[40:40 + size], offset)
 
     def read_delays(self) -> None:
         for node in self.files:
@@ -71,8 +86,7 @@ class SlowFiles:
             if request.opcode == READ:
                 self.answer(request, os.pread(self.files[request.node], size, offset))
             else:
-                written = os.pwrite(self.files[request.node], request.body[40:40 + size], offset)
-                self.answer(request, struct.pack("<II", written, 0))
+                self.answer(request, struct.pack("<II", self.write(request), 0))
 
     def take(self, request: Request) -> None:
         if request.opcode in (READ, WRITE):
