@@ -72,7 +72,7 @@ internal static class Program
                 [OsdGrowCommand.Create(), OsdRemakeCommand.Create(OsdMkfs.RemakeAsync, VstartOsd.Find)])),
             VhostCommand.Create(), NvmfCommand.Create(), NbdCommand.Create(),
             WorkerCommand.Create().With(WorkerSwitchCommands.Create()), RestartCommand.Create(),
-            OkToStopCommand.Create(), UpgradeCommand.Create(), CsiCommand.Create(), NodeCommand.Create()]),
+            OkToStopCommand.Create(), CsiCommand.Create(), NodeCommand.Create()]),
         new("Images", [PoolCommand.Create(), ImageCommand.Create().With(CopyCommands.OfImage()),
             SnapCommand.Create().With(CopyCommands.OfSnap()),
             GroupCommand.Create(SnapCommand.OfGroup().With(CopyCommands.OfGroupSnap())), TrashCommand.Create(),

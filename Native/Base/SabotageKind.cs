@@ -14,9 +14,6 @@ internal enum SabotageKind
     /// <summary>A repeated write is applied again, however late it comes.</summary>
     LateDuplicateWrite,
 
-    /// <summary>New writes go out while a late copy of one that has failed could still be applied after them.</summary>
-    FailedWriteOvertaken,
-
     /// <summary>A write with an unanswered attempt fails although its PG has not cancelled it.</summary>
     FailedWriteKept,
 
@@ -691,6 +688,9 @@ internal enum SabotageKind
     /// <summary>A new writer leaves the sessions of ended writers open.</summary>
     SuccessorEndsNobody,
 
+    /// <summary>The writers of a shared image leave a stray to the next writer that opens it.</summary>
+    StrayLeftOpen,
+
     /// <summary>The planner passes over a pool of which only some PGs have split.</summary>
     HalfSplitUnplanned,
 
@@ -828,6 +828,18 @@ internal enum SabotageKind
 
     /// <summary>A scrub takes blocks with equal plain CRCs for equal.</summary>
     ScrubTrustsPlainCrcs,
+
+    /// <summary>A scrub does so for the blocks that only snapshots have.</summary>
+    ScrubTrustsKeptCrcs,
+
+    /// <summary>A scrub does so in an object that is written meanwhile.</summary>
+    ScrubSkipsBusyContents,
+
+    /// <summary>A scrub leaves a block its plain CRC although all versions of the block have the same.</summary>
+    SelfCheckedCrcKept,
+
+    /// <summary>An upgraded cluster waits for its regular scrubs.</summary>
+    UpgradeWithoutScrub,
 
     /// <summary>A monitor replaces a watcher's map by one that lacks changes: lagging, stale or kept.</summary>
     LaggingMonitorSendsMap,

@@ -195,11 +195,12 @@ internal sealed partial class MonServer
                 mons.Add(new MonInfo(new MonId(member.Id), address, StoreOf(member.Id)));
             }
         }
-        bool hasSums = _options.BeginsWithSums && !Group!.HasOlderMember(HelloFeatures.BlockSums);
+        bool isOld = _options.ActsAsOlderRelease();
+        bool hasSums = !isOld && !Group!.HasOlderMember(HelloFeatures.BlockSums);
         ClusterInfo cluster = new()
         {
             Flags = hasSums ? (ulong)ClusterFlag.Sums : 0,
-            Level = LevelsOfPeers().Contains(Levels.Previous) ? Levels.Previous : Levels.Own,
+            Level = isOld || LevelsOfPeers().Contains(Levels.Previous) ? Levels.Previous : Levels.Own,
             WasMadeOpen = _identity.MakesOpen,
             Uuid = _cluster,
             Shards = (int)_identity.Shards,

@@ -168,7 +168,6 @@ public sealed class CommandRightsTests
         ("auth optional", Nobody),
         ("ok-to-stop osd.0", "see admin"),
         ("versions", "see admin"),
-        ("upgrade checksums", "admin"),
         ("config set osd.99 poll busy", "admin"),
         ("config unset osd poll", "admin"),
         ("config ls", "admin"),

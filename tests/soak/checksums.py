@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""What the checksums of 0.4.0 cost small reads and writes. Wants an idle core; takes about six minutes.
+"""What the checksums of 0.4.0 cost small reads and writes. Wants an idle core; takes about four minutes.
 
-Three clusters on memory devices take turns: one with plain CRCs, one with sums, and one of release 0.3.0. The first
-two run the same executable, out/fastblock or $FASTBLOCK_BINARY. Two clusters of one kind differ, too, so each round
-has new ones. All processes share one core and never spin, so each instruction counts, and their placement does not.
-Prints for each load the median of the rounds' ratios, and its standard error."""
+Two clusters on memory devices take turns: one of out/fastblock or $FASTBLOCK_BINARY, which has sums, and one of
+release 0.3.0, which has plain CRCs. Two clusters of one kind differ, too, so each round has new ones. All processes
+share one core and never spin, so each instruction counts, and their placement does not. Prints for each load the
+median of the rounds' ratios, and its standard error."""
 
 import argparse
 import contextlib
@@ -22,15 +22,13 @@ LOADS = [(mode, depth) for mode in ("randread", "randwrite") for depth in (1, 32
 
 
 @contextlib.contextmanager
-def running(founder: str, binary: str, has_sums: bool) -> Iterator[Cluster]:
-    """A cluster with a filled image. One that an older monitor has founded keeps plain CRCs."""
-    with executable(founder):
+def running(binary: str, has_sums: bool) -> Iterator[Cluster]:
+    """A cluster with a filled image."""
+    with executable(binary):
         cluster = Cluster(mons=1, osds=0, size="", memory=True, network=False, shards=1,
                           settings='[osd]\npoll = "sleep"\n')
     try:
         with executable(binary):
-            cluster.stop("mon.0")
-            cluster.start("mon.0", *cluster.commands["mon.0"][1:-2])
             for osd in ("osd.0", "osd.1", "osd.2"):
                 cluster.osds.append(osd)
                 cluster.add_osd(osd, "1G")
@@ -38,7 +36,7 @@ def running(founder: str, binary: str, has_sums: bool) -> Iterator[Cluster]:
             cluster.cli("pool", "create", "vol", "--replicas", "3", "--pgs", "16", "--failure-domain", "osd")
             cluster.until(cluster.is_whole, "all PGs to be clean")
             if json.loads(cluster.cli("versions", "--json")).get("checksums_upgraded", False) != has_sums:
-                raise RuntimeError(f"the cluster of {founder} has the wrong kind of checksums")
+                raise RuntimeError(f"the cluster of {binary} has the wrong kind of checksums")
             make(cluster, "vol/a", 128)
         yield cluster
     finally:
@@ -68,19 +66,18 @@ def main() -> None:
     old = subprocess.run(["bash", script, "0.3.0"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     new = servers.BINARY
     os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
-    figures: dict[tuple[str, int], list[list[float]]] = {load: [[], [], []] for load in LOADS}
+    figures: dict[tuple[str, int], list[list[float]]] = {load: [[], []] for load in LOADS}
     for turn in range(options.rounds):
-        with running(old, new, False) as plain, running(new, new, True) as sums, running(old, old, False) as release:
+        with running(new, True) as sums, running(old, False) as release:
             for load in LOADS:
-                runs: list[list[float]] = [[], [], []]
-                for which in [(turn + step) % 3 for step in range(3 * options.turns)]:
-                    runs[which].append(iops((plain, sums, release)[which], *load, options.seconds))
+                runs: list[list[float]] = [[], []]
+                for which in [(turn + step) % 2 for step in range(2 * options.turns)]:
+                    runs[which].append(iops((sums, release)[which], *load, options.seconds))
                 for of_rounds, of_turns in zip(figures[load], runs):
                     of_rounds.append(statistics.median(of_turns))
-    print("| load, depth | IOPS with sums | by plain CRCs | by 0.3.0 |\n|---|---|---|---|")
-    for (mode, depth), (of_plain, of_sums, of_release) in figures.items():
-        print(f"| {mode}, {depth} | {statistics.median(of_sums):,.0f} | {ratio(of_sums, of_plain)} "
-              f"| {ratio(of_sums, of_release)} |")
+    print("| load, depth | IOPS with sums | by 0.3.0 |\n|---|---|---|")
+    for (mode, depth), (of_sums, of_release) in figures.items():
+        print(f"| {mode}, {depth} | {statistics.median(of_sums):,.0f} | {ratio(of_sums, of_release)} |")
 
 
 if __name__ == "__main__":

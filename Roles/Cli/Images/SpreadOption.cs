@@ -38,7 +38,7 @@ internal static class SpreadOption
     {
         if ((await session.LayoutAsync()).Cluster!.Has(ClusterFlag.Sums)) { return; }
         throw new OperatorException(ExitCode.WrongState,
-            "servers before 0.4.0 know no bands: upgrade all, then run 'fastblock upgrade checksums'")
+            "servers before 0.4.0 know no bands: upgrade all monitors and OSDs")
         { Reason = ErrorCode.UpgradeNeeded };
     }
 }

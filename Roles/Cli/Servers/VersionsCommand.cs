@@ -66,7 +66,7 @@ internal static class VersionsCommand
         output.WriteLine($"\nThis command is {ThisAssembly.Version}." + (old == 0 ? ""
             : $" {old} of {result.Servers.Count} wait for a restart: 'fastblock restart' on their hosts."));
         WriteOlderDevices(output, result);
-        if (!result.HasSums) { output.WriteLine("Blocks get plain CRCs: see 'fastblock upgrade checksums'."); }
+        if (!result.HasSums) { output.WriteLine("Blocks get plain CRCs until all servers are upgraded."); }
     }
 
     private static void WriteOlderDevices(TextWriter output, VersionsResult result)

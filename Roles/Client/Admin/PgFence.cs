@@ -71,6 +71,9 @@ internal sealed class PgFence : IRequestListener, IRouteListener
         return new ImageOpenResult(status is Errno.NotFound ? Errno.None : status, text);
     }
 
+    /// <summary>Ends a run that has begun.</summary>
+    public void Cancel() => _round.End(Errno.Canceled);
+
     void IRouteListener.OnRoutesChanged(IReadOnlyList<PgId>? pgs) => _router.OnMapChanged(pgs);
 
     void IRequestListener.OnFinished(ObjectOp op, Errno status)

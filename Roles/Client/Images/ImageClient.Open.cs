@@ -105,6 +105,7 @@ internal sealed partial class ImageClient
         {
             _image.State = ClientState.Open;
             _rounds.Follow();
+            _strays.Follow();
             return granted;
         }
         _image.IsClosing = true;
@@ -132,6 +133,7 @@ internal sealed partial class ImageClient
         ImageOpenResult result = await _ownership.OwnAsync(mode, onlyFrom, timeoutNanos);
         if (result.IsOk) { FollowMap(pgs: []); } // a newer owner may have come with the grant
         _rounds.Follow();
+        _strays.Follow();
         return result;
     }
 
@@ -201,6 +203,7 @@ internal sealed partial class ImageClient
         if (_router.Pool is null || _image.IsClosing) { return; }
         _image.IsClosing = true;
         await _ownership.CancelChangeAsync();
+        await _strays.StopAsync();
         long patience = await DrainAsync() ? _options.CloseTimeoutNanos : _options.StuckCloseNanos;
         if (HoldsOwnership) { await _ownership.CloseSessionsAsync(Reactor.NowNanos + patience); }
         FaultListener = null;

@@ -30,6 +30,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     private readonly HoleFinder _holes;
     private readonly ImageOwnership _ownership;
     private readonly OwnerRounds _rounds;
+    private readonly StrayFence _strays;
     private readonly HeldChanges _held;
     private readonly ThrottledIos _throttled;
     private readonly RingQueue<ImageIo> _stalled = new(64);
@@ -58,6 +59,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _holes = new HoleFinder(_router, resume: IssueParts);
         _ownership = new ImageOwnership(_authority, _router, _holes, listener: this);
         _rounds = new OwnerRounds(Reactor, _image, _authority);
+        _strays = new StrayFence(_router);
         _held = new HeldChanges(Reactor, _image, resume: IssueParts);
         _throttled = new ThrottledIos(Reactor, _image, _counts, resume: Start);
     }
@@ -282,6 +284,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     void IOwnershipListener.EndChanges(Errno status)
     {
+        LogOpenChanges();
         _throttled.Release(status, withReads: false);
         _held.FailAll(status);
         while (_passing.TryPopFront(out ImageIo? io)) { _stalled.PushBack(io); }
@@ -334,6 +337,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _image.Follow(image);
         if (areLimitsOld && !_image.HasJoined && !_options.IgnoresLimits) { Limiter.OfMap = IoLimits.Of(Map, Info); }
         _rounds.Follow();
+        _strays.Follow();
         if (Parent is { IsClosed: false } && _image.Ancestors.Length == 0)
         {
             _holes.OnFlattened();
@@ -343,10 +347,23 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         _held.Resume();
     }
 
+    private bool HasOpenChanges
+    {
+        get
+        {
+            foreach (PgRequests pg in _router.Pgs)
+            {
+                if (pg.HasOpenChange) { return true; }
+            }
+            return false;
+        }
+    }
+
     /// <inheritdoc cref="IOwnershipListener.Fence"/>
     private void Fence(Errno status, string text)
     {
         if (_image.Fault != Errno.None) { return; }
+        if (HasOpenChanges) { text += "; the outcome of its unanswered writes is unknown"; }
         (_image.Fault, _image.FaultText) = (status, text);
         _ownership.Sessions.DropUnsent();
         FailAll(status);
@@ -359,6 +376,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
     /// become free, and send more.</summary>
     internal void FailAll(Errno status)
     {
+        if (_image.Fault == Errno.None) { LogOpenChanges(); } // otherwise the fault's text has said it
         _throttled.Release(status);
         _held.FailAll(status);
         while (_stalled.TryPopFront(out ImageIo? io) || _stalledZeroFills.TryPopFront(out io)
@@ -368,6 +386,13 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         }
         foreach (PgRequests pg in _router.Pgs) { pg.FailAll(status); }
         Parent?.FailAll(status);
+    }
+
+    /// <summary>Called before changes end whose PGs cannot be asked to cancel them.</summary>
+    private void LogOpenChanges()
+    {
+        if (!HasOpenChanges) { return; }
+        _options.Log?.Error($"{Name}: writes have failed without an answer; their outcome is unknown");
     }
 
     private void EndStalled(ImageIo io, Errno status)

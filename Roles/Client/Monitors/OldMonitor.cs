@@ -45,7 +45,7 @@ internal static class OldMonitor
             or Case.ImageAttach or Case.ImageDetach or Case.LabelChange or Case.LabelGet or Case.Find =>
             ExitCode.WrongState,
 
-        Case.Versions or Case.OkToStop or Case.ConfigSet or Case.ConfigList or Case.UpgradeChecksums
+        Case.Versions or Case.OkToStop or Case.ConfigSet or Case.ConfigList
             or Case.DefaultShards or Case.ImageLimit or Case.PoolLimit or Case.PoolQuota or Case.PoolTenant
             or Case.PoolParts or Case.SubsystemSet => ExitCode.Permission,
         // Each new request takes a number above the highest.

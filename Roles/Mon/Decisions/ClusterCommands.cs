@@ -60,18 +60,6 @@ internal sealed class ClusterCommands(MonFacts facts)
         return Do(changes);
     }
 
-    /// <summary>Lets new blocks get sums. An older OSD would take each of them for damaged, and an older monitor would
-    /// let such an OSD in (docs/design/object-store.md, "Checksums").</summary>
-    public MonVerdict UpgradeChecksums()
-    {
-        ClusterInfo cluster = Map.Cluster!;
-        MonChanges changes = new(facts.Store);
-        if (cluster.Has(ClusterFlag.Sums)) { return Do(changes); }
-        if (ServerFeatures.WhyNotAll(facts, HelloFeatures.BlockSums) is { } refusal) { return Answer(refusal); }
-        changes.Put(MapKeys.Cluster, (cluster with { Flags = cluster.Flags | (ulong)ClusterFlag.Sums }).ToBytes());
-        return Do(changes);
-    }
-
     public MonVerdict MonAdd(MonAddRequest request)
     {
         if (!IsOurCluster(Map.Cluster!, request.ClusterUuid, out string wrong))

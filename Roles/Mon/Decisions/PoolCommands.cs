@@ -176,7 +176,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         if (!cluster.Has(ClusterFlag.Sums))
         {
             return WrongState("servers before 0.4.0 cannot keep 2 replicas, and the cluster still admits them: first "
-                + "'fastblock upgrade checksums'").With(ErrorCode.UpgradeNeeded);
+                + "upgrade all monitors and OSDs").With(ErrorCode.UpgradeNeeded);
         }
         return allowsLessSafety || TieBreaker.WhyMissing(cluster) is not { } why ? null
             : WrongState($"{why}, so its failure would stop a pool with 2 replicas: {TieBreaker.Advice}, or confirm "

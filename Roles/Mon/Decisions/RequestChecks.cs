@@ -41,7 +41,7 @@ internal static class RequestChecks
     /// refusal.</returns>
     public static MonVerdict? WhyNoBands(MonFacts facts) => facts.Map.Cluster!.Has(ClusterFlag.Sums) ? null
         : MonVerdict.WrongState("servers before 0.4.0 know no bands, and the cluster still admits them: first "
-            + "'fastblock upgrade checksums'").With(ErrorCode.UpgradeNeeded);
+            + "upgrade all monitors and OSDs").With(ErrorCode.UpgradeNeeded);
 
     /// <summary>Keeps the monitor's log from filling up. A full one could not even record a removal.</summary>
     /// <returns>Null if there is room for further records, otherwise the refusal.</returns>

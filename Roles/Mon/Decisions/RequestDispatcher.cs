@@ -267,7 +267,6 @@ internal sealed class RequestDispatcher
                 await _osdRemoval.RemoveAsync(request.OsdRemove, nowNanos, wallMillis),
             ControlRequest.CommandOneofCase.ClusterFlags => _cluster.SetFlags(request.ClusterFlags),
             ControlRequest.CommandOneofCase.ClusterElection => _cluster.SetElectionTime(request.ClusterElection),
-            ControlRequest.CommandOneofCase.UpgradeChecksums => _cluster.UpgradeChecksums(),
             ControlRequest.CommandOneofCase.MonAdd => _cluster.MonAdd(request.MonAdd),
             ControlRequest.CommandOneofCase.MonRemove => _cluster.MonRemove(request.MonRemove),
             ControlRequest.CommandOneofCase.MonBackup => _backups.Page(request.MonBackup, wallMillis),

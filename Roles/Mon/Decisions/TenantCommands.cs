@@ -83,7 +83,7 @@ internal sealed class TenantCommands(MonFacts facts)
         if (!Map.Cluster!.Has(ClusterFlag.Sums))
         {
             return WrongState("servers before 0.4.0 would ignore a tenant's bounds, and the cluster still admits them: "
-                + "first 'fastblock upgrade checksums'").With(ErrorCode.UpgradeNeeded);
+                + "first upgrade all monitors and OSDs").With(ErrorCode.UpgradeNeeded);
         }
         if (pool.Name.Contains('.', StringComparison.Ordinal) || pool.Name.Length > MaxNameChars
             || pool.Name.Equals("nqn", StringComparison.OrdinalIgnoreCase))

@@ -109,6 +109,11 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
     public static ImageInfo Leave(ImageInfo image, ImageReleaseRequest request)
     {
         WriterRecord[] staying = Array.FindAll(image.Writers.Open, one => one.Generation != request.Generation);
+        // The others need a generation with which they can tell the PGs.
+        if (!request.AllClosed && staying.Length > 0)
+        {
+            return image.EndWriters(staying) with { ClosedGeneration = 0 };
+        }
         ulong strays = !request.AllClosed ? image.OwnerGeneration
             : request.Generation > image.Writers.StraysUpTo ? 0 : image.Writers.StraysUpTo;
         return image with

@@ -167,6 +167,11 @@ internal sealed class HealthCode
         "usually over in a moment; if it stays, bring back the OSD with a good copy, remove it if it is lost for good, "
             + "or replace a device that keeps failing: the OSDs' logs tell");
 
+    public static readonly HealthCode ChecksumsOld = new("CHECKSUMS_OLD", HealthLevel.HealthWarn,
+        "blocks of older releases are not checked yet for writes that a disk has dropped",
+        "upgrade the servers that 'fastblock versions' shows as old; each PG then scrubs by itself, which needs all "
+            + "its replicas; 'fastblock pg ls' shows how far it is, and osd.scrub_mib_per_s sets its speed");
+
     public static readonly HealthCode ObjectUnrepairable = new("OBJECT_UNREPAIRABLE", HealthLevel.HealthErr,
         "{0} PG[|s] [has|have] blocks without a good copy, or objects whose replicas differ",
         "the OSDs' logs name them; blocks without a good copy cannot be read until they are written again: restore "

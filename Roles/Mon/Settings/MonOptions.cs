@@ -30,8 +30,9 @@ internal sealed record MonOptions
     /// larger than single OSDs, and the others could not hold everything.</summary>
     public int MinInPercent { get; init; } = 75;
 
-    /// <summary>False if a cluster that this monitor makes has plain CRCs, like one of an older version.</summary>
-    public bool BeginsWithSums { get; init; } = true;
+    /// <summary>For tests: true while the cluster stands for one of an older release. It is made with plain CRCs and
+    /// the previous level, and keeps that level.</summary>
+    public Func<bool> ActsAsOlderRelease { get; init; } = static () => false;
 
     /// <summary>True if the targets of PGs are changed.</summary>
     public bool MovesPgs { get; init; } = true;

@@ -13,8 +13,8 @@ internal static class LevelUpkeep
     public static void Raise(MonFacts facts, MonChanges changes)
     {
         if (facts.Map.Cluster is not { HasOwnLevel: false } cluster || !facts.AllMonsHaveOwnLevel()) { return; }
-        if (facts.Map.Osds.Exists(osd => HoldsBack(facts, osd))) { return; }
-        ClusterInfo raised = cluster with { Level = Levels.Own };
+        if (facts.Map.Osds.Exists(osd => HoldsBack(facts, osd)) || facts.Options.ActsAsOlderRelease()) { return; }
+        ClusterInfo raised = ChecksumUpgrade.Begin(cluster with { Level = Levels.Own }, facts.ReadWallMillis());
         // The previous release encrypted only on request. Without keys, there is nothing to encrypt with.
         if (cluster.Auth is not AuthMode.AuthOff) { raised = raised.With(ClusterFlag.Encrypt); }
         changes.Put(MapKeys.Cluster, raised.ToBytes());

@@ -48,6 +48,7 @@ internal sealed class MonUpkeep(MonFacts facts)
         if (changes.IsEmpty) { _forks.Adopt(changes); }
         if (changes.IsEmpty) { ServerFeatures.FollowOsds(facts, changes); }
         if (changes.IsEmpty) { LevelUpkeep.Raise(facts, changes); }
+        if (changes.IsEmpty) { await ChecksumUpgrade.FinishAsync(facts, changes); }
         if (!changes.IsEmpty) { return changes; } // the steps below may write the records of pools, too
         (int inCount, int known) = Osds.Count();
         SortedDictionary<uint, string> unreachable = await Votes.FindUnreachableAsync(nowNanos, known);

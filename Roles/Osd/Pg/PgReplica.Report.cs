@@ -107,6 +107,7 @@ internal sealed partial class PgReplica
             SnapshotBytes = keptBytes,
             Objects = TenantPart.OfPool(_shard.Map, Id.Pool).IsTenant ? _shard.Objects.CountObjects(Id) : 0,
             ScrubbedMs = health.Scrubbed,
+            OldBlocksChecked = Scrub.HasCheckedOldBlocks,
             ScrubObjects = Group.IsLeader ? health.Objects : 0,
             DamagedBlocks = health.Damaged,
             Unrepairable = health.Unrepairable,

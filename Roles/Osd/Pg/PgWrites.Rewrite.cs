@@ -61,7 +61,7 @@ internal sealed partial class PgWrites
         {
             op.Header.Flags = PgOpHeader.FirstBlockInPayload;
             op.Payload = buffer;
-            op.PayloadCrcs[0] = crc;
+            op.PayloadCrcs[0] = rewrite.GivesSum ? BlockSum.Of(buffer.Span(0, Units.BlockBytes)) : crc;
         }
         else { buffer.Release(); }
         if (status != Errno.None) { Finish(op, DataStatus.Again); }

@@ -64,10 +64,6 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         {
             refusal = DataStatus.OutOfRange;
         }
-        if (request.Op == DataOp.Cancel && !_shard.Sums.AreWanted) // an older replica could not read the entry
-        {
-            refusal = request.Epoch > _shard.Map.Epoch ? DataStatus.Again : DataStatus.NotSupported;
-        }
         if (refusal != DataStatus.Ok)
         {
             _pg.Answer(link, request.Tag, refusal, header.ImageId);

@@ -28,7 +28,7 @@ internal sealed class ShardSums(PgShard shard)
     {
         if (op.Header.PayloadBlocks == 0 || op.Header.CarriesSums || !AreWanted) { return; }
         op.Header.Flags |= PgOpHeader.HasSums;
-        // A rewrite passes the stored value on, of either kind.
+        // A rewrite has chosen its checksum, of either kind.
         if (op.Rewrite is not null || Sabotage.Is(SabotageKind.PlainSums)) { return; }
         Span<uint> crcs = op.PayloadCrcs;
         for (int i = 0; i < crcs.Length; i++) { crcs[i] = BlockSum.Of(BlockOf(op.Payload!, i), crcs[i]); }

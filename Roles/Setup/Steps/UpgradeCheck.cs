@@ -21,7 +21,6 @@ internal static class UpgradeCheck
         {
             obstacles.Add($"{NamesOf(tooOld)} would be locked out: upgrade to {Levels.PreviousRelease} there");
         }
-        if (!versions.HasSums) { obstacles.Add("blocks get plain CRCs: run 'fastblock upgrade checksums'"); }
         List<ServerVersion> writingTwice =
             [.. versions.Servers.Where(server => server is { HasWritesOnce: true, WritesOnce: false })];
         if (writingTwice.Count > 0)

@@ -36,8 +36,6 @@ internal static class RequestRules
         Case.ClusterFlags => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.DefaultShards => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.ClusterElection => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
-        // The decision asks for BlockSums itself, unless the cluster has them.
-        Case.UpgradeChecksums => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonAdd => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonRemove => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.MonBackup => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),

@@ -44,6 +44,10 @@ internal sealed record ClusterInfo
     /// requests and stored fields.</summary>
     public bool HasOwnLevel => Level >= Levels.Own;
 
+    /// <summary>Wall clock of the upgrade after which each PG must scrub its blocks with plain CRCs once; 0 = none is
+    /// left.</summary>
+    public long ScrubDueMillis { get; init; }
+
     /// <summary>Revision of the last change of this record.</summary>
     public Epoch Changed { get; init; }
 
@@ -73,6 +77,7 @@ internal sealed record ClusterInfo
             Auth = record.Auth is AuthMode.AuthOff or AuthMode.AuthOptional ? record.Auth : AuthMode.AuthRequired,
             WasMadeOpen = record.MadeOpen,
             Level = record.Level,
+            ScrubDueMillis = record.ScrubDueMs,
             Changed = changed,
         };
         return true;
@@ -110,6 +115,7 @@ internal sealed record ClusterInfo
             Auth = Auth,
             MadeOpen = WasMadeOpen,
             Level = Level,
+            ScrubDueMs = ScrubDueMillis,
         };
         foreach (MonInfo mon in Mons) { record.Mons.Add(mon.ToRecord()); }
         return record.ToByteArray();

@@ -96,10 +96,11 @@ internal sealed class HistoryList(ObjectStore store, PgId group, ObjectId obj)
     /// <param name="buffer">Scratch memory.</param>
     /// <param name="isWanted">Says which rows are read.</param>
     /// <param name="pause">Called with the bytes of each read.</param>
+    /// <param name="onRead">Called with the first row of each successful read, while the buffer has its blocks.</param>
     /// <returns>Number of rows that are damaged.</returns>
     public async ReactorTask<int> VerifyAsync(
         List<HistoryRow> rows, PooledBuffer buffer, Predicate<HistoryRow> isWanted, Func<int, ReactorDelay>? pause =
-            null)
+            null, Action<HistoryRow, ObjectRead>? onRead = null)
     {
         AwaitedRead read = new(store);
         Predicate<HistoryRow> isRead = row => row.HasData && isWanted(row);
@@ -108,10 +109,12 @@ internal sealed class HistoryList(ObjectStore store, PgId group, ObjectId obj)
             HistoryRow row = rows[at];
             count = RunAt(rows, at, buffer.Capacity / Units.BlockBytes, isRead);
             Errno status = await read.RunAsync(group, obj, row.Block, count, buffer, snapshot: row.Stamp);
+            if (status is Errno.None) { onRead?.Invoke(row, read); }
             for (int i = 0; status is not Errno.None && i < count; i++)
             {
                 Errno alone = await read.RunAsync(group, obj, row.Block + i, 1, buffer, snapshot: row.Stamp);
                 if (alone is not Errno.None) { rows[at + i] = rows[at + i].AsDamaged(); }
+                else { onRead?.Invoke(rows[at + i], read); }
                 HasReadFailed |= alone is not Errno.None && !read.HasStoredLoss;
             }
             if (pause is not null) { await pause(count * Units.BlockBytes); }

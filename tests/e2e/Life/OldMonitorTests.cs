@@ -78,7 +78,6 @@ public sealed class OldMonitorTests
         ("config set mon out_after_s 1800", Case.ConfigSet, Restart),
         ("config ls", Case.ConfigList, Restart),
         ("config show osd.0", Case.ConfigList, Restart),
-        ("upgrade checksums", Case.UpgradeChecksums, Restart),
         ("osd default-shards 1", Case.DefaultShards, Restart),
         ("image limit vol/a --iops 100", Case.ImageLimit, Restart),
         ("pool limit vol --iops 100", Case.PoolLimit, Restart),

@@ -1,7 +1,9 @@
 using System;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
@@ -47,15 +49,105 @@ public sealed class BlockSumTests
         Assert.Equal(newest, found);
     }
 
-    /// <summary>A known limit: a read asks one replica.</summary>
     [Fact]
-    public void A_block_from_before_the_switch_can_have_older_contents_until_a_scrub()
+    public void An_upgraded_cluster_finds_a_lost_write_without_a_command()
+    {
+        Run();
+        _ = Defect.MustBeNoticed(SabotageKind.UpgradeWithoutScrub, "older contents", Run);
+
+        static void Run()
+        {
+            using OnePg pg = new(2, hasSums: false);
+            byte[] newest = LoseWrite(pg, pg.Leader, Units.BlockBytes);
+            pg.IsUpgraded = true;
+            pg.World.RunFor(10 * Units.NanosPerSecond);
+            Assert.Equal(DataStatus.Ok, pg.Ask(9, shard => pg.Client.Read(shard, 9, blocks: 1)));
+            Assert.True(newest.SequenceEqual(pg.Client.LastData), "the read has older contents");
+            Assert.True(pg.HasEndedUpgrade);
+        }
+    }
+
+    [Fact]
+    public void The_scrub_after_an_upgrade_waits_for_every_replica()
     {
         using OnePg pg = new(2, hasSums: false);
-        byte[] newest = LoseWrite(pg, pg.Leader, Units.BlockBytes);
-        Switch(pg);
-        Assert.Equal(DataStatus.Ok, pg.Ask(9, shard => pg.Client.Read(shard, 9, blocks: 1)));
-        Assert.NotEqual(newest, pg.Client.LastData);
+        byte[] newest = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
+        pg.Followers[0].Host.Kill();
+        pg.IsUpgraded = true;
+        pg.World.RunFor(10 * Units.NanosPerSecond);
+        Assert.NotEqual(0, OnePg.ShardOf(pg.Leader).Map.Cluster!.ScrubDueMillis);
+        pg.Followers[0].Start();
+        Upgrade(pg);
+        Assert.Equal(newest, StoredOn(pg.Followers[0]));
+    }
+
+    [Fact]
+    public void A_block_that_checks_itself_gets_a_sum_although_its_replicas_agree()
+    {
+        Run();
+        _ = Defect.MustBeNoticed(SabotageKind.SelfCheckedCrcKept, "a plain CRC", Run);
+
+        static void Run()
+        {
+            using OnePg pg = new(2, hasSums: false);
+            byte[] block = SelfCheckedBlock.Of(1);
+            Write(pg, 1, block);
+            Upgrade(pg);
+            Assert.True(pg.Osds.All(osd => Locate(osd).Crc == BlockSum.Of(block)), "a replica has a plain CRC");
+            Assert.All(pg.Osds, osd => Assert.Equal(block, StoredOn(osd)));
+            Assert.Equal(0, OnePg.ShardOf(pg.Leader).Counters.ScrubDifferences);
+        }
+    }
+
+    [Fact]
+    public void A_scrub_finds_a_lost_write_in_an_object_that_is_written_all_the_time()
+    {
+        Run();
+        _ = Defect.MustBeNoticed(SabotageKind.ScrubSkipsBusyContents, "older contents", Run);
+
+        static void Run()
+        {
+            using OnePg pg = new(2, hasSums: false);
+            byte[] newest = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
+            Assert.Equal(DataStatus.Ok, pg.Ask(4, shard => pg.Client.WriteBlocks(shard, 3, 64, firstBlock: 64)));
+            pg.IsUpgraded = true;
+            for (ulong sequence = 4; !pg.HasEndedUpgrade; sequence++)
+            {
+                Assert.InRange(sequence, 4UL, 100_000UL);
+                pg.Client.LowestUnfinished = sequence;
+                Assert.Equal(DataStatus.Ok,
+                    pg.Ask(sequence + 1, shard => pg.Client.Write(shard, sequence, Units.BlockBytes, block: 1)));
+                pg.World.RunFor(2 * Units.NanosPerMilli);
+            }
+            pg.World.RunFor(Units.NanosPerSecond);
+            Assert.True(newest.SequenceEqual(ReadOn(pg, pg.Followers[0], snapshot: 0)), "a replica has older contents");
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_scrub_repairs_a_lost_write_that_only_a_snapshot_has(bool isOfLeader)
+    {
+        Run();
+        _ = Defect.MustBeNoticed(SabotageKind.ScrubTrustsKeptCrcs, "older contents", Run);
+
+        void Run()
+        {
+            using OnePg pg = new(2, WriteOnceMode.All, hasSums: false);
+            byte[] newest = LoseWrite(pg, isOfLeader ? pg.Leader : pg.Followers[0], Units.BlockBytes);
+            AdminNode admin = new(pg, "backup");
+            admin.Start();
+            SnapshotName name = new() { Image = Target.Image.Value, Name = "s" };
+            ulong snapshot = admin.Command("snap", new() { SnapshotCreate = new() { Snapshots = { name } } })
+                .SnapshotListResult.Id;
+            pg.World.RunFor(Units.NanosPerSecond);
+            Write(pg, 3, new byte[Units.BlockBytes]);
+            Upgrade(pg);
+            Assert.True(pg.Osds.All(osd => newest.SequenceEqual(ReadOn(pg, osd, snapshot))),
+                "the snapshot has older contents");
+            Assert.Equal(0UL, OnePg.ShardOf(pg.Leader).Scrubs.DifferentIn(OneShard.Pg));
+        }
     }
 
     [Theory]
@@ -71,9 +163,7 @@ public sealed class BlockSumTests
         {
             using OnePg pg = new(2, writesOnce ? WriteOnceMode.New : WriteOnceMode.None, hasSums: false);
             byte[] newest = LoseWrite(pg, isOfLeader ? pg.Leader : pg.Followers[0], pieceBytes);
-            Switch(pg);
-            pg.Scrub();
-            pg.World.RunFor(Units.NanosPerSecond);
+            Upgrade(pg);
             Assert.True(pg.Osds.All(osd => newest.SequenceEqual(StoredOn(osd))), "a replica has older contents");
             pg.Scrub();
             Assert.Equal(1, OnePg.ShardOf(pg.Leader).Counters.ScrubDifferences);
@@ -87,8 +177,7 @@ public sealed class BlockSumTests
         using OnePg pg = new(2, hasSums: false);
         _ = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
         pg.Followers[1].Disk.Poke(OffsetOfBlock(pg.Followers[1]), SelfCheckedBlock.Of(3, 0, Units.BlockBytes));
-        Switch(pg);
-        pg.Scrub();
+        Upgrade(pg);
         Assert.Equal(1UL, OnePg.ShardOf(pg.Leader).Scrubs.DifferentIn(OneShard.Pg));
         Assert.Equal(3, pg.Osds.Select(osd => BlockSum.Of(StoredOn(osd))).Distinct().Count());
     }
@@ -158,10 +247,30 @@ public sealed class BlockSumTests
         return newer;
     }
 
-    private static void Switch(OnePg pg)
+    private static void Upgrade(OnePg pg)
     {
-        foreach (OsdNode osd in pg.Osds) { pg.Do(osd, shard => shard.Format.TryKeepSums()); }
+        pg.IsUpgraded = true;
+        pg.Until("every OSD runs", () => pg.Osds.All(osd => osd.IsStarted));
+        pg.Until("the upgrade ends", () => pg.HasEndedUpgrade);
         pg.World.RunFor(Units.NanosPerSecond);
+    }
+
+    /// <summary>Reads the block from the store of one replica.</summary>
+    private static byte[] ReadOn(OnePg pg, OsdNode osd, ulong snapshot)
+    {
+        byte[]? block = null;
+        pg.Do(osd, shard => ReadAsync(shard).Forget());
+        pg.Until("the store answers", () => block is not null);
+        return block!;
+
+        async ReactorTask ReadAsync(OsdShard shard)
+        {
+            PooledBuffer buffer = await shard.Objects.RentAsync(1);
+            AwaitedRead read = new(shard.Objects);
+            Errno status = await read.RunAsync(OneShard.Pg, Target, 0, 1, buffer, snapshot: snapshot);
+            block = status is Errno.None ? buffer.Span(0, Units.BlockBytes).ToArray() : [];
+            buffer.Release();
+        }
     }
 
     private static byte[] StoredOn(OsdNode osd)

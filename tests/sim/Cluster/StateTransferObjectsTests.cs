@@ -109,11 +109,13 @@ public sealed class StateTransferObjectsTests
         List<uint> answered = [];
         StateTransferObjects objects = Begin(world, answered);
         world.PutDamagedObject(Target, version: 3);
+        byte[] good = new byte[Units.BlockBytes];
+        Array.Fill(good, (byte)1);
         world.Do(shard =>
         {
             PooledBuffer payload = shard.Reactor.Buffers.TryRent(2 * Units.BlockBytes, BufferUse.Peer)!;
             payload.Span(0, 2 * Units.BlockBytes).Clear();
-            uint[] items = [OneShard.GoodCrc, OneShard.LostCrc, 0, 2];
+            uint[] items = [BlockSum.Of(good), OneShard.LostCrc, 0, 2];
             StateTransferMessage message = new()
             {
                 Op = StateTransferOp.Data,

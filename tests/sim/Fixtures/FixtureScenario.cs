@@ -101,7 +101,7 @@ internal sealed class FixtureScenario : ClusterScenario
             30 * Units.NanosPerSecond, State);
         AwaitEqualReplicas();
         Require(Osds.Select(HasNewFormat).SequenceEqual(wroteOnce), "a device has changed its format by itself");
-        SwitchChecksums();
+        AwaitChecksums();
         SwitchFormat();
         Grow();
         if (_hasFamily) { FixtureFamily.CheckChanged(Do); }
@@ -134,14 +134,11 @@ internal sealed class FixtureScenario : ClusterScenario
         Do(client => client.CheckLast());
     }
 
-    /// <summary>Runs 'upgrade checksums'. The scrub after it covers holes and lost ranges, in which the replicas of a
-    /// release must not seem to differ. Later writes put sums beside plain CRCs.</summary>
-    private void SwitchChecksums()
+    /// <summary>Waits for the switch of the checksums, and its scrub. That covers holes, lost ranges and contents, in
+    /// which the replicas of a release must not seem to differ. Later writes put sums beside plain CRCs.</summary>
+    private void AwaitChecksums()
     {
-        AdminNode admin = new(this);
-        admin.Start();
-        _ = admin.Command("upgrade checksums", new() { UpgradeChecksums = new() });
-        admin.Stop();
+        Await("the upgrade ends", () => HasEndedUpgrade, 120 * Units.NanosPerSecond, State);
         Await("every device refuses older versions", () => Osds.All(osd => Refuses(osd, ShardSuperblock.Sums)
             && osd.Server!.Shards[0].Format.KeepsSums), 30 * Units.NanosPerSecond, State);
         ScrubAll();

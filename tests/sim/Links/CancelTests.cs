@@ -35,10 +35,10 @@ public sealed class CancelTests
     }
 
     [Fact]
-    public void A_cluster_that_admits_older_OSDs_logs_no_cancel()
+    public void A_cancel_does_not_wait_for_the_switch_of_the_checksums()
     {
         using OnePg pg = new(3, hasSums: false);
-        Assert.Equal(DataStatus.NotSupported, pg.Ask(20, shard => pg.Client.Cancel(shard, sequence: 1, tag: 20)));
+        Assert.Equal(DataStatus.Ok, pg.Ask(20, shard => pg.Client.Cancel(shard, sequence: 1, tag: 20)));
     }
 
     [Fact]

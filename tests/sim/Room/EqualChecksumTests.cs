@@ -55,16 +55,15 @@ public sealed class EqualChecksumTests
         Assert.Equal(lostVersion == 1, world.ReadBlock(Target, 0).Status is Errno.None);
     }
 
-    /// <summary>A known limit of blocks from before the switch.</summary>
     [Fact]
-    public void A_plain_CRC_of_another_seed_lets_an_old_block_stand_in()
+    public void A_plain_CRC_of_another_seed_lets_no_old_block_stand_in()
     {
         using OneShard world = new(36);
         _ = new OneClient(world);
         byte[] old = SelfCheckedBlock.Of(1, 0x1234), lost = SelfCheckedBlock.Of(2, 0x1234);
         Transfer(world, version: 1, old, Crc32C.Compute(old), flags: 0);
         Transfer(world, version: 2, new byte[Units.BlockBytes], Crc32C.Compute(lost), StateTransferMessage.Lost);
-        Assert.Equal(Errno.None, world.ReadBlock(Target, 0).Status);
+        Assert.NotEqual(Errno.None, world.ReadBlock(Target, 0).Status);
     }
 
     /// <summary>The shard has no map that tells it of the switch.</summary>

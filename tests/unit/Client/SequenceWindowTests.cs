@@ -44,23 +44,6 @@ public sealed class SequenceWindowTests
         }
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void After_a_failure_no_number_is_given_until_the_lower_ones_are_finished(bool isShared)
-    {
-        SequenceWindow window = isShared ? new SharedSequenceWindow() : new SequenceWindow();
-        Assert.Equal(1UL, window.TryTake(3));
-        SequenceWindow early = window.ChildAfter(0);
-        window.Finish(2, hasFailed: true);
-        SequenceWindow late = window.ChildAfter(1);
-        (SequenceWindow Window, int Splits)[] all = [(window, 2), (early, 0), (late, 0)];
-        Assert.All(all, one => Assert.False(one.Window.HasRoomFor(1)));
-        Assert.All(all, one => Assert.Equal(0UL, one.Window.TryTake(1, one.Splits)));
-        window.Finish(1);
-        Assert.All(all, one => Assert.Equal(4UL, one.Window.TryTake(1, one.Splits)));
-    }
-
     [Fact]
     public void Fits_twice_into_what_the_osds_remember() =>
         Assert.True(2 * SequenceWindow.Size <= DataLimits.SessionWindow);

@@ -1,38 +1,53 @@
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon.Snapshots;
 using Xunit;
 using static Fastblock.Net.Proto.ControlStatus;
 
 namespace Fastblock.Tests.Unit.Mon;
 
-/// <summary>Goal: no server that would take a block with a sum for damaged is in a cluster that has them.</summary>
+/// <summary>Goal: an upgraded cluster gets sums by itself, and has no server that would take a block with one for
+/// damaged.</summary>
 public sealed class ChecksumSwitchTests() : SnapFixture(areOsdsNew: false)
 {
     private bool HasSums => Mon.Map.Cluster!.Has(ClusterFlag.Sums);
 
     [Fact]
-    public void The_switch_waits_for_every_monitor_and_osd()
+    public void The_checksums_switch_when_the_level_rises()
     {
-        Ok(Boot(0, isNew: true));
-        Ok(Boot(1, isNew: false));
-        Ok(Boot(2, isNew: true));
-        Report(1, isNew: false);
-        Refused(Switch(), StatusWrongState, "osd.1 is not known to have this version");
-        Ok(Boot(1, isNew: true));
-        Mon.Facts.AllMonsHave = features => !features.HasFlag(HelloFeatures.BlockSums);
-        Refused(Switch(), StatusWrongState, "a monitor is not known to have this version");
+        Mon.Facts.AllMonsHaveOwnLevel = () => false;
+        Upgrade();
         Assert.False(HasSums);
-        Mon.Facts.AllMonsHave = _ => true;
-        Ok(Switch());
+        Mon.Facts.AllMonsHaveOwnLevel = () => true;
+        _ = Mon.Tick();
         Assert.True(HasSums);
+        Assert.Equal(Mon.WallMillis, Mon.Map.Cluster!.ScrubDueMillis);
+    }
+
+    [Fact]
+    public void Health_warns_while_the_switch_or_the_scrub_of_any_PG_is_overdue()
+    {
+        Mon.Facts.AllMonsHaveOwnLevel = () => false;
+        Upgrade();
+        Assert.False(IsOverdue(checkedPgs: 0));
+        Pass(2 * Hour);
+        Assert.True(IsOverdue(checkedPgs: 0));
+        Mon.Facts.AllMonsHaveOwnLevel = () => true;
+        Assert.False(IsOverdue(checkedPgs: 0));
+        Pass(2 * Hour);
+        Assert.True(IsOverdue(checkedPgs: 7));
+        Assert.NotEqual(0, Mon.Map.Cluster!.ScrubDueMillis);
+        Assert.False(IsOverdue(checkedPgs: 8));
+        Assert.Equal(0, Mon.Map.Cluster!.ScrubDueMillis);
     }
 
     [Fact]
     public void Afterwards_older_servers_are_refused_and_there_is_no_way_back()
     {
-        for (uint osd = 0; osd < 3; osd++) { Ok(Boot(osd, isNew: true)); }
-        Ok(Switch());
+        Upgrade();
         Refused(Boot(1, isNew: false), StatusPermission, "the checksums of 0.4.0");
         Ok(Boot(1, isNew: true));
         MonAddRequest add = new() { StoreUuid = OwnerOf(7), Address = "10.0.0.9:7300", Level = Levels.Own };
@@ -40,8 +55,6 @@ public sealed class ChecksumSwitchTests() : SnapFixture(areOsdsNew: false)
         Refused(Mon.Do(new() { MonAdd = add }), StatusWrongState, "the checksums of 0.4.0");
         Ok(Mon.Do(new() { MonAdd = new(add) { Features = (ulong)AnnouncedFeatures.OfMon } }));
         Refused(Mon.Do(new() { ClusterFlags = new() { Clear = (ulong)ClusterFlag.Sums } }), StatusInvalid, "flag");
-        Mon.Facts.AllMonsHave = _ => false;
-        Ok(Switch());
         Assert.True(HasSums);
     }
 
@@ -61,7 +74,28 @@ public sealed class ChecksumSwitchTests() : SnapFixture(areOsdsNew: false)
         Refused(Boot(1, isNew: false), StatusPermission, "the checksums of 0.4.0");
     }
 
-    private ControlReply Switch() => Mon.Do(new() { UpgradeChecksums = new() });
+    /// <summary>Makes the cluster one of the previous level whose OSDs run this release.</summary>
+    private void Upgrade()
+    {
+        MonChanges changes = new(Mon.Store);
+        changes.Put(MapKeys.Cluster, (Mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes());
+        Mon.Apply(changes);
+        for (uint osd = 0; osd < 3; osd++) { Ok(Boot(osd, isNew: true)); }
+        _ = Mon.Tick();
+    }
+
+    /// <summary>Lets the OSDs report that so many of the eight PGs have been scrubbed.</summary>
+    private bool IsOverdue(int checkedPgs)
+    {
+        for (uint osd = 0; osd < 3; osd++)
+        {
+            OsdHeartbeatRequest beat = Mon.HeartbeatOf(osd);
+            foreach (PgStat stat in beat.Pgs) { stat.OldBlocksChecked = new PgId(stat.Pg).Number < checkedPgs; }
+            Ok(Mon.Do(new() { OsdHeartbeat = beat }));
+        }
+        _ = Mon.Tick();
+        return Mon.HasHealth("CHECKSUMS_OLD");
+    }
 
     private ControlReply Boot(uint osd, bool isNew)
     {

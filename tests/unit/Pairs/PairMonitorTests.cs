@@ -39,7 +39,7 @@ public sealed class PairMonitorTests
     public void A_cluster_that_admits_older_servers_gets_no_pairs()
     {
         SetCluster(ClusterFlag.None, 1, 2, 3);
-        Assert.Contains("upgrade checksums", Create("more", isSure: true).Text, StringComparison.Ordinal);
+        Assert.Contains("upgrade all", Create("more", isSure: true).Text, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -25,14 +25,20 @@ public sealed class UpgradeCheckTests
         Assert.Null(Record.Exception(() => UpgradeCheck.Require(_versions)));
 
     [Fact]
-    public void All_obstacles_are_named_at_once_with_their_remedies()
+    public void Plain_CRCs_are_no_obstacle()
     {
         _versions.HasSums = false;
+        Assert.Null(Record.Exception(() => UpgradeCheck.Require(_versions)));
+    }
+
+    [Fact]
+    public void All_obstacles_are_named_at_once_with_their_remedies()
+    {
         _versions.Servers[1].WritesOnce = false;
         _versions.Servers.Add(new ServerVersion { Name = "vhost", Host = "c", Version = "0.3.0" });
         OperatorException refusal = Assert.Throws<OperatorException>(() => UpgradeCheck.Require(_versions));
         Assert.Equal(ErrorCode.UpgradeNeeded, refusal.Reason);
-        string[] parts = ["vhost (c) would be locked out: upgrade to 0.4.0", "'fastblock upgrade checksums'",
+        string[] parts = ["vhost (c) would be locked out: upgrade to 0.4.0",
             "twice on osd.0 (a): run 'fastblock config set osd write_once all'"];
         Assert.All(parts, part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
     }

@@ -66,6 +66,9 @@ internal sealed class ObjectOp(int slot)
     /// <summary>True if an attempt was given up without a final answer, and so may still be applied.</summary>
     public bool HasOpenAttempt { get; set; }
 
+    /// <summary>True if the newest attempt has got a reply.</summary>
+    public bool IsAnswered { get; set; }
+
     /// <summary>The error that the request ends with once its PG has cancelled it; None = it has not failed.</summary>
     public Errno Failure { get; set; }
 

@@ -100,6 +100,7 @@ internal sealed partial class PgRequests
         if (status != Errno.None) { return status; }
         op.Link = link;
         op.SentNanos = now;
+        op.IsAnswered = false;
         op.SentAs = request.OwnerGeneration;
         _image.Stats.Sent++;
         return Errno.None;
@@ -219,6 +220,7 @@ internal sealed partial class PgRequests
     /// the request is the same. Other replies to earlier sendings are out of date.</summary>
     public void OnReply(ObjectOp op, bool isNewest, in DataReply reply, in Frame frame)
     {
+        op.IsAnswered |= isNewest;
         if (reply.Depth > Range.Depth && !StaysAfterSplit(op, in reply))
         {
             Pump();
@@ -242,12 +244,13 @@ internal sealed partial class PgRequests
                 Finish(op, Errno.None); // any OSD passes it on, whatever it answers
                 break;
             // A Cancel that meets a pending copy of its change gets the answer of that copy.
-            case DataStatus.Ok or DataStatus.Differs or DataStatus.NotSupported or DataStatus.Invalid
-                when op.Failure != Errno.None:
+            case DataStatus.Ok or DataStatus.Differs when op.Failure != Errno.None:
                 OnAnswered(op);
-                Finish(op, op.Failure, isCancelled: reply.Status is DataStatus.Ok or DataStatus.Differs);
+                Finish(op, op.Failure);
                 break;
+            // The previous release does not support a Cancel until the cluster has switched its checksums.
             case DataStatus.NoSpace or DataStatus.Inherited or DataStatus.Io or DataStatus.OutOfRange
+                or DataStatus.NotSupported or DataStatus.Invalid
                 when op.Failure != Errno.None:
                 if (isNewest) { OnNotNow(op, in reply); }
                 break;

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -263,6 +262,19 @@ internal sealed partial class PgRequests : TimerEntry
         }
     }
 
+    /// <summary>True if an attempt of some change may have been applied, or may still be.</summary>
+    public bool HasOpenChange => HasOpenChangeIn(_sent) || HasOpenChangeIn(_queue) || HasOpenChangeIn(_parked);
+
+    private static bool HasOpenChangeIn(ObjectOpList list)
+    {
+        for (ObjectOp? op = list.First; op is not null; op = op.Next)
+        {
+            bool isUnderWay = op is { State: ObjectOpState.Sent, IsAnswered: false };
+            if (op.NeedsSequence && (op.HasOpenAttempt || isUnderWay)) { return true; }
+        }
+        return false;
+    }
+
     /// <summary>Ends all requests with an error and sends nothing more.</summary>
     public void FailAll(Errno status)
     {
@@ -310,13 +322,13 @@ internal sealed partial class PgRequests : TimerEntry
         return IsOpen && (!op.NeedsSequence || op.Sequence != 0 || Window.HasRoomFor(op.Sequences));
     }
 
-    /// <summary>Requests go in order. A parked one, also of another core, or a failure may keep the window full for
-    /// long: requests that need no sequence then pass those that wait for one.</summary>
+    /// <summary>Requests go in order. A parked one, also of another core, may keep the window full for long:
+    /// requests that need no sequence then pass those that wait for one.</summary>
     private ObjectOp? NextToSend()
     {
         ObjectOp? op = _queue.First;
         if (op is null || MaySend(op)) { return op; }
-        bool isStuck = _parked.Count > 0 || Window.IsShut
+        bool isStuck = _parked.Count > 0
             || _router.Reactor.NowNanos - op.QueuedNanos > _router.Options.FullRetryNanos;
         if (!IsOpen || !isStuck) { return null; }
         while (op is not null && !MaySend(op)) { op = op.Next; }
@@ -515,8 +527,7 @@ internal sealed partial class PgRequests : TimerEntry
     /// cancel it first. The caller pumps.</summary>
     private void Fail(ObjectOp op, Errno status)
     {
-        if (!op.NeedsSequence || !op.HasOpenAttempt
-            || _router.Map.Cluster?.Has(ClusterFlag.Sums) is not true || Sabotage.Is(SabotageKind.FailedWriteKept))
+        if (!op.NeedsSequence || !op.HasOpenAttempt || Sabotage.Is(SabotageKind.FailedWriteKept))
         {
             Finish(op, status);
             return;
@@ -529,25 +540,23 @@ internal sealed partial class PgRequests : TimerEntry
         if (op.Sequence != 0) { _queue.AddFirst(op); } else { _queue.AddLast(op); }
     }
 
-    private void Finish(ObjectOp op, Errno status, bool isCancelled = false)
+    private void Finish(ObjectOp op, Errno status)
     {
         Unlink(op);
-        // New writes would wait for the parked ones, and so for room that a discard among them may make.
-        EndSequence(op, hasFailed: status is not (Errno.None or Errno.Differs) && !isCancelled
-            && _router.Options.WaitsWhenFull?.Invoke() is not true && !Sabotage.Is(SabotageKind.FailedWriteOvertaken));
+        EndSequence(op);
         _router.Listener.OnFinished(op, status);
     }
 
-    private void EndSequence(ObjectOp op, bool hasFailed = false)
+    private void EndSequence(ObjectOp op)
     {
-        FinishSequences(op, hasFailed);
+        FinishSequences(op);
         op.Sequence = 0;
     }
 
-    private void FinishSequences(ObjectOp op, bool hasFailed = false)
+    private void FinishSequences(ObjectOp op)
     {
         if (op.Sequence == 0) { return; }
-        Window.Finish(op.Sequence, KnownSplits, hasFailed);
+        Window.Finish(op.Sequence, KnownSplits);
         if (op.Sequences == 2) { Window.Finish(op.Sequence + 1, KnownSplits); }
     }
 

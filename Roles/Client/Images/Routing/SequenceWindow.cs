@@ -18,18 +18,11 @@ internal class SequenceWindow
     private ulong _next = 1;
     private ulong _lowestUnfinished = 1;
 
-    /// <summary>Highest number of a request that has failed. The PG has no record of it, and would apply a late copy.
-    /// So the window counts as full until new requests can say that it is finished.</summary>
-    private ulong _failed;
-
     /// <summary>The lowest number without an answer.</summary>
     public virtual ulong LowestUnfinished => _lowestUnfinished;
 
     /// <summary>Number of splits of the PG that any core knows.</summary>
     public virtual int Splits => _children.Length;
-
-    /// <summary>True while the window counts as full because of a failure.</summary>
-    public virtual bool IsShut => _failed >= _lowestUnfinished;
 
     public virtual bool HasRoomFor(int numbers) => Fits(numbers);
 
@@ -48,7 +41,7 @@ internal class SequenceWindow
         if (knownSplits < _children.Length) { return _children[knownSplits]; }
         Invariant.Require(knownSplits == _children.Length);
         SequenceWindow child = MakeEmpty();
-        (child._next, child._lowestUnfinished, child._failed) = (_next, _lowestUnfinished, _failed);
+        (child._next, child._lowestUnfinished) = (_next, _lowestUnfinished);
         _finished.CopyTo(child._finished, 0);
         _children = [.. _children, child];
         return child;
@@ -56,10 +49,9 @@ internal class SequenceWindow
 
     /// <summary>Called when the request with this number has its final answer, or will never be sent to this PG again.
     /// That holds for the children that the caller does not know, too.</summary>
-    public virtual void Finish(ulong sequence, int knownSplits = 0, bool hasFailed = false)
+    public virtual void Finish(ulong sequence, int knownSplits = 0)
     {
-        for (int i = knownSplits; i < _children.Length; i++) { _children[i].Finish(sequence, 0, hasFailed); }
-        if (hasFailed && sequence > _failed) { _failed = sequence; }
+        for (int i = knownSplits; i < _children.Length; i++) { _children[i].Finish(sequence); }
         Invariant.Require(sequence >= _lowestUnfinished && sequence < _next);
         Invariant.Require(!IsFinished(sequence));
         _finished[sequence % Size / 64] |= 1UL << (int)(sequence % 64);
@@ -72,8 +64,7 @@ internal class SequenceWindow
 
     protected virtual SequenceWindow MakeEmpty() => new();
 
-    private bool Fits(int numbers) =>
-        _next - _lowestUnfinished <= (ulong)(Size - numbers) && _failed < _lowestUnfinished;
+    private bool Fits(int numbers) => _next - _lowestUnfinished <= (ulong)(Size - numbers);
 
     private bool IsFinished(ulong sequence) => (_finished[sequence % Size / 64] >> (int)(sequence % 64) & 1) != 0;
 }

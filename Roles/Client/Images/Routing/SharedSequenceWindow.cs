@@ -18,11 +18,6 @@ internal sealed class SharedSequenceWindow : SequenceWindow
         get { lock (_gate) { return base.Splits; } }
     }
 
-    public override bool IsShut
-    {
-        get { lock (_gate) { return base.IsShut; } }
-    }
-
     public override bool HasRoomFor(int numbers)
     {
         lock (_gate) { return base.HasRoomFor(numbers); }
@@ -38,9 +33,9 @@ internal sealed class SharedSequenceWindow : SequenceWindow
         lock (_gate) { return base.ChildAfter(knownSplits); }
     }
 
-    public override void Finish(ulong sequence, int knownSplits = 0, bool hasFailed = false)
+    public override void Finish(ulong sequence, int knownSplits = 0)
     {
-        lock (_gate) { base.Finish(sequence, knownSplits, hasFailed); }
+        lock (_gate) { base.Finish(sequence, knownSplits); }
     }
 
     protected override SequenceWindow MakeEmpty() => new SharedSequenceWindow();

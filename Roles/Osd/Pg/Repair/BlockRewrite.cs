@@ -15,6 +15,9 @@ internal sealed class BlockRewrite(uint crc, IReadOnlyList<OsdId> holders)
 
     public IReadOnlyList<OsdId> Holders => holders;
 
+    /// <summary>True if the block gets a sum in place of its plain CRC.</summary>
+    public bool GivesSum { get; init; }
+
     /// <summary>Ok = the block is the same everywhere once the log is applied; anything else = not now.</summary>
     public ReactorSignal<DataStatus> Ended { get; } = new();
 }

@@ -25,7 +25,8 @@ internal readonly record struct RepairMessage
     /// <summary>Lowest index that the answering replica must have applied. ScrubResult: the mark's index.</summary>
     public ulong Applied { get; init; }
 
-    /// <summary>Rows: the lowest stamp. KeptBlocks, or with <see cref="TakesAnyVersion"/>: the snapshot.</summary>
+    /// <summary>Rows: the lowest stamp. KeptBlocks, or with <see cref="TakesAnyVersion"/>: the snapshot.
+    /// CopyHistory: a snapshot in which the block has wrong contents under the right checksum; 0 = none.</summary>
     public ulong Stamp { get; init; }
 
     /// <summary>KeptBlocks: the number of blocks. CopyHistory: the OSD to copy from. Checksums: 1 asks for

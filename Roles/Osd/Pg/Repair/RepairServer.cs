@@ -140,7 +140,8 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
     private void CopyHistory(in RepairMessage message, PgReplica pg)
     {
         bool isLeader = pg.Group!.LeaderHint == new NodeId(connection.PeerHello.NodeId);
-        if (isLeader) { shard.Repairs.AddHistory(pg.Id, message.Object, model: new OsdId(message.Number)); }
+        int block = message.Stamp == 0 ? -1 : message.Block;
+        if (isLeader) { shard.Repairs.AddHistory(pg.Id, message.Object, block, new OsdId(message.Number)); }
         Answer(in message, isLeader ? Errno.None : Errno.Again);
     }
 

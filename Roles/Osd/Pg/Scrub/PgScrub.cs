@@ -53,12 +53,19 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     /// <summary>End of the last complete pass, by its leader's wall clock; 0 = never.</summary>
     public long FinishedMillis { get; private set; }
 
+    /// <summary>True if all marks of the running pass had <see cref="ScrubMark.ChecksOldBlocks"/>.</summary>
+    public bool IsCheckingOldBlocks { get; private set; }
+
+    /// <summary>True if such a pass has ended.</summary>
+    public bool HasCheckedOldBlocks { get; private set; }
+
     /// <summary>Called when a mark is applied.</summary>
     public void OnMark(ulong index, in PgOpHeader op)
     {
         ScrubMark mark = ScrubMark.Of(in op);
         (Position, Objects, IsUnderWay) = (mark.After, mark.Objects, !mark.IsEnd);
         if (mark.IsEnd) { (Position, Objects, FinishedMillis) = (null, 0, mark.WallMillis); }
+        NoteOldBlocks(mark);
         Store();
         shard.Scrubs.OnMark(pg, mark);
         _noted.Clear();
@@ -69,7 +76,15 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         Note(in mark);
         if (mark.CoversHoles) { new LostRangeScrub(shard, pg).Look(mark, _noted, _noted.Count < MaxObjects, _lines); }
         _isDone = false;
-        FindAsync(index, !mark.IsRepetition, mark.CoversHoles).Start();
+        FindAsync(index, !mark.IsRepetition, mark.CoversHoles, mark.ChecksOldBlocks).Start();
+    }
+
+    private void NoteOldBlocks(ScrubMark mark)
+    {
+        bool beginsPass = mark is { After: null, IsEnd: false, IsRepetition: false };
+        bool isUnbroken = mark.ChecksOldBlocks && (beginsPass || IsCheckingOldBlocks);
+        HasCheckedOldBlocks |= isUnbroken && mark.IsEnd;
+        IsCheckingOldBlocks = isUnbroken && !mark.IsEnd;
     }
 
     /// <returns>None and the lines; Busy = not yet; NotFound = the mark is not known.</returns>
@@ -91,6 +106,8 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         PgKeys.Scrub(pg.Id, key);
         if (!kv.TryGet(key, out ReadOnlySpan<byte> stored) || stored.Length != StoredBytes) { return; }
         IsUnderWay = (stored[0] & 1) != 0;
+        IsCheckingOldBlocks = (stored[0] & 4) != 0;
+        HasCheckedOldBlocks = (stored[0] & 8) != 0;
         ulong image = BinaryPrimitives.ReadUInt64LittleEndian(stored[8..]);
         Position = (stored[0] & 2) != 0
             ? new ObjectId(new ImageId(image), BinaryPrimitives.ReadUInt32LittleEndian(stored[4..])) : null;
@@ -114,7 +131,8 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         PgKeys.Scrub(id, key);
         Span<byte> value = stackalloc byte[StoredBytes];
         value.Clear();
-        value[0] = (byte)((IsUnderWay ? 1 : 0) | (Position is null ? 0 : 2));
+        value[0] = (byte)((IsUnderWay ? 1 : 0) | (Position is null ? 0 : 2) | (IsCheckingOldBlocks ? 4 : 0)
+            | (HasCheckedOldBlocks ? 8 : 0));
         BinaryPrimitives.WriteUInt32LittleEndian(value[4..], Position?.Index ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[8..], Position?.Image.Value ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[16..], Objects);
@@ -143,7 +161,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         while (count == page.Length);
     }
 
-    private async ReactorTask FindAsync(ulong mark, bool reads, bool coversHoles)
+    private async ReactorTask FindAsync(ulong mark, bool reads, bool coversHoles, bool checksOldBlocks)
     {
         List<ObjectVersion> noted = [.. _noted];
         List<ScrubLine> lines = [];
@@ -154,11 +172,17 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
             if (!IsWanted(mark)) { break; }
             (ScrubLine own, ulong contents) = await LookAsync(mark, obj, reads, coversHoles);
             lines.Add(own);
-            if (contents != 0 && coversHoles && noted.Count <= MaxContentObjects)
+            bool hasRoom = noted.Count <= MaxContentObjects;
+            bool isAtMark = shard.Objects.VersionOf(pg.Id, obj.Object) == obj.Version;
+            if (contents != 0 && coversHoles && hasRoom && (isAtMark || checksOldBlocks))
             {
-                lines.Add(new ScrubLine(obj.Object, obj.Version, contents, ScrubLine.OfContents));
+                lines.Add(new ScrubLine(obj.Object, isAtMark ? obj.Version : 0, contents, ScrubLine.OfContents));
             }
             if (await histories.LookAsync(obj, reads ? () => IsWanted(mark) : null) is { } line) { lines.Add(line); }
+            if (histories.KeptContents != 0 && checksOldBlocks && hasRoom)
+            {
+                lines.Add(new ScrubLine(obj.Object, 0, histories.KeptContents, ScrubLine.OfKeptContents));
+            }
         }
         shard.Scrubs.Leave();
         if (!IsWanted(mark)) { return; }
@@ -187,11 +211,7 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         ulong contents = 0;
         if (reads && bad == 0) { (bad, _, contents) = await ReadAsync(noted.Object, buffer, () => IsWanted(mark)); }
         buffer.Release();
-        if (shard.Objects.VersionOf(pg.Id, noted.Object) != noted.Version
-            || Sabotage.Is(SabotageKind.ScrubTrustsPlainCrcs))
-        {
-            contents = 0;
-        }
+        if (Sabotage.Is(SabotageKind.ScrubTrustsPlainCrcs)) { contents = 0; }
         return (new ScrubLine(noted.Object, version, digest, bad), contents);
     }
 
@@ -209,14 +229,15 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
 
     /// <param name="isWanted">Checked repeatedly; false ends the read.</param>
     /// <returns>Number of blocks that were damaged, whether the tables were readable, and the digest of
-    /// <see cref="ContentScrub.Fold"/>; 0 if a read has failed.</returns>
+    /// <see cref="ContentScrub.Fold"/> over the other blocks.</returns>
     private async ReactorTask<(uint Bad, bool HasTables, ulong Contents)> ReadAsync(
         ObjectId obj, PooledBuffer buffer, Func<bool> isWanted)
     {
         ulong[] map = new ulong[(pg.BlocksPerObject + 63) / 64];
         _ = shard.Objects.GetBlockMap(pg.Id, obj, map, withLost: false);
         AwaitedRead read = new(shard.Objects);
-        (uint bad, bool hasTables, bool hasFailed, ulong contents) = (0, true, false, 0);
+        uint zeroCrc = shard.Objects.ZeroBlockCrc;
+        (uint bad, bool hasTables, ulong contents) = (0, true, 0);
         for (int at = 0; at < pg.BlocksPerObject && isWanted();)
         {
             if ((map[at / 64] >> (at % 64) & 1) == 0)
@@ -231,11 +252,14 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
                 count++;
             }
             Errno status = await read.RunAsync(pg.Id, obj, at, count, buffer);
-            hasFailed |= status is not Errno.None;
-            if (!hasFailed) { contents = ContentScrub.Fold(contents, read, at, buffer, shard.Objects.ZeroBlockCrc); }
+            if (status is Errno.None) { contents = ContentScrub.Fold(contents, read, at, buffer, zeroCrc); }
             for (int i = 0; status is not Errno.None && i < count; i++)
             {
-                if (await read.RunAsync(pg.Id, obj, at + i, 1, buffer) is Errno.None) { continue; }
+                if (await read.RunAsync(pg.Id, obj, at + i, 1, buffer) is Errno.None)
+                {
+                    contents = ContentScrub.Fold(contents, read, at + i, buffer, zeroCrc);
+                    continue;
+                }
                 shard.Repairs.OnReadFailed(read);
                 hasTables &= read.KnowsCrcs && read.KnowsPlaces;
                 bad++;
@@ -244,6 +268,6 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
             at += count;
             await shard.Scrubs.PaceAsync(count * Units.BlockBytes);
         }
-        return (bad, hasTables, hasFailed ? 0 : contents);
+        return (bad, hasTables, contents);
     }
 }

@@ -49,8 +49,8 @@ internal sealed partial class ScrubDriver
         SortedDictionary<DamagedBlock, ulong> suspects = [];
         HistoryScrub histories = new(_shard, pg);
         LostRangeScrub ranges = new(_shard, pg);
-        bool coversHoles = _shard.Format.KeepsSums && pg.Group.CanAll(HelloFeatures.BlockSums)
-            && !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
+        bool coversHoles = CoversHoles(pg);
+        bool checksOldBlocks = ChecksOldBlocks(pg);
         List<DamagedBlock> undecided = [];
         for (int round = 0; round < MaxRounds; round++)
         {
@@ -61,16 +61,15 @@ internal sealed partial class ScrubDriver
                 Objects = before,
                 IsRepetition = round > 0,
                 CoversHoles = coversHoles,
+                ChecksOldBlocks = checksOldBlocks,
                 WallMillis = _shard.Reactor.Clock.WallMillis,
             };
             ulong index = await ProposeAsync(pg, mark);
             if (index == 0) { return false; }
             SortedDictionary<uint, List<ScrubLine>>? results = await CollectAsync(pg, index);
             if (results is null || pg.Splits.Depth != depth) { return false; }
-            if (!await new ContentScrub(_shard, pg, _log).TryCompareAsync(results, undecided) || !IsLed(pg))
-            {
-                return false;
-            }
+            ContentScrub contents = new(_shard, pg, _log, checksOldBlocks);
+            if (!await contents.TryCompareAsync(results, undecided) || !IsLed(pg)) { return false; }
             List<Difference> confirmed = [];
             bool again = ranges.Compare(results, undecided, _log);
             again |= await histories.CompareAsync(results, undecided, _log);
@@ -94,6 +93,7 @@ internal sealed partial class ScrubDriver
             After = upTo,
             UpTo = upTo,
             IsEnd = upTo is null,
+            ChecksOldBlocks = checksOldBlocks,
             Objects = before + (ulong)count,
             WallMillis = _shard.Reactor.Clock.WallMillis,
         };

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Storage.Objects;
@@ -197,12 +198,31 @@ internal sealed partial class ScrubDriver
         {
             if (candidate.Group is not { IsLeader: true, IsReady: true }) { continue; }
             Plan its = PlanOf(candidate);
+            if (!its.IsWanted && IsDueAfterUpgrade(candidate)) { WantAfterUpgrade(candidate, its); }
             if (its.DueNanos <= _shard.Reactor.NowNanos && (plan is null || its.DueNanos < plan.DueNanos))
             {
                 (pg, plan) = (candidate, its);
             }
         }
         return pg is not null;
+    }
+
+    /// <summary>True if the marks of a PG get <see cref="ScrubMark.CoversHoles"/>.</summary>
+    private bool CoversHoles(PgReplica pg) => _shard.Format.KeepsSums && pg.Group!.CanAll(HelloFeatures.BlockSums)
+        && !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
+
+    /// <summary>True if the marks of a PG get <see cref="ScrubMark.ChecksOldBlocks"/>.</summary>
+    private bool ChecksOldBlocks(PgReplica pg) => _shard.Map.Cluster is { HasOwnLevel: true } && CoversHoles(pg);
+
+    private bool IsDueAfterUpgrade(PgReplica pg) => _shard.Map.Cluster is { ScrubDueMillis: not 0 }
+        && !pg.Scrub.HasCheckedOldBlocks && ChecksOldBlocks(pg) && !Sabotage.Is(SabotageKind.UpgradeWithoutScrub);
+
+    private void WantAfterUpgrade(PgReplica pg, Plan plan)
+    {
+        plan.IsWanted = true;
+        plan.DueNanos = _shard.Reactor.NowNanos;
+        // A new leader goes on with the pass of its predecessor.
+        plan.IsAnew = !pg.Scrub.IsCheckingOldBlocks;
     }
 
     private sealed class TickTimer(ScrubDriver driver) : TimerEntry

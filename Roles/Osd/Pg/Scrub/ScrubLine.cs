@@ -26,6 +26,11 @@ internal readonly record struct ScrubLine(ObjectId Object, ulong Version, ulong 
     /// <summary>The same for the line of an object's blocks with plain CRCs; see <see cref="ContentScrub"/>.</summary>
     public const uint OfContents = uint.MaxValue - 2;
 
+    /// <summary>The same for the blocks that only snapshots have; see <see cref="KeptContentScrub"/>.</summary>
+    public const uint OfKeptContents = uint.MaxValue - 3;
+
+    public bool IsOfKeptContents => BadBlocks == OfKeptContents;
+
     public bool IsOfContents => BadBlocks == OfContents;
 
     public bool IsOfHistory => BadBlocks == OfHistory;

@@ -12,6 +12,7 @@ internal readonly record struct ScrubMark
     private const byte Finished = 4;
     private const byte ComparesOnly = 8;
     private const byte WithHoles = 16;
+    private const byte WithOldBlocks = 32;
 
     /// <summary>The range begins after this object; null = at the first one.</summary>
     public ObjectId? After { get; init; }
@@ -29,6 +30,10 @@ internal readonly record struct ScrubMark
     /// that, and seem to differ.</summary>
     public bool CoversHoles { get; init; }
 
+    /// <summary>True if the contents of all blocks with plain CRCs are compared, even those of snapshots and of objects
+    /// that change meanwhile. The previous release knows neither the lines nor the repair.</summary>
+    public bool ChecksOldBlocks { get; init; }
+
     /// <summary>Number of objects compared before this range, in this pass.</summary>
     public ulong Objects { get; init; }
 
@@ -39,7 +44,8 @@ internal readonly record struct ScrubMark
     {
         Kind = PgOpKind.ScrubMark,
         Flags = (byte)((After is null ? 0 : HasAfter) | (UpTo is null ? 0 : HasUpTo) | (IsEnd ? Finished : 0)
-            | (IsRepetition ? ComparesOnly : 0) | (CoversHoles ? WithHoles : 0)),
+            | (IsRepetition ? ComparesOnly : 0) | (CoversHoles ? WithHoles : 0)
+            | (ChecksOldBlocks ? WithOldBlocks : 0)),
         Image = After?.Image.Value ?? 0,
         ObjectIndex = After?.Index ?? 0,
         OwnerGeneration = UpTo?.Image.Value ?? 0,
@@ -56,6 +62,7 @@ internal readonly record struct ScrubMark
         IsEnd = (op.Flags & Finished) != 0,
         IsRepetition = (op.Flags & ComparesOnly) != 0,
         CoversHoles = (op.Flags & WithHoles) != 0,
+        ChecksOldBlocks = (op.Flags & WithOldBlocks) != 0,
         Objects = op.Sequence,
         WallMillis = unchecked((long)op.LowestUnfinished),
     };

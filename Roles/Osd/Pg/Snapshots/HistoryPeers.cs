@@ -75,6 +75,17 @@ internal sealed class HistoryPeers(PgShard shard, PgReplica pg, ObjectId obj)
         return (areAllDamaged ? Errno.BadMessage : isSourceDamaged ? Errno.NoData : Errno.NotConnected, null);
     }
 
+    /// <summary>Gets one replica's copy of the block of a row whose snapshot is live.</summary>
+    /// <returns>None and the call, which the caller releases; BadMessage or Io = the copy is damaged; anything else =
+    /// the replica cannot say now.</returns>
+    public async ReactorTask<(Errno Status, RepairCall? Call)> ReadFromAsync(OsdId osd, HistoryRow row)
+    {
+        (Errno status, RepairCall call) = await AskAsync(osd, RepairOp.KeptBlocks, row.Stamp, row.Block, blocks: 1);
+        if (status == Errno.None && IsGood(osd, call, blocks: 1)) { return (Errno.None, call); }
+        call.Release();
+        return (status == Errno.None ? Errno.Again : status, null);
+    }
+
     /// <summary>Looks for the block of a row on outdated replicas, after <see cref="ReadAsync"/> has failed.</summary>
     /// <returns>Null if none has it. The caller releases the call.</returns>
     public async ReactorTask<RepairCall?> ReadOutdatedAsync(HistoryRow row)

@@ -22,6 +22,9 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
     private readonly HistoryList _own = new(shard.Objects, pg.Id, obj);
     private long _leavesBytes;
 
+    /// <inheritdoc cref="KeptBlockCopy.Outvoted"/>
+    private BlockSet _outvoted;
+
     /// <summary>Set in a transfer for which no other replica can have more than the source. Otherwise a repair
     /// follows: rescued rows may differ from those of a sound replica.</summary>
     private HistoryRescue? _rescue;
@@ -94,6 +97,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
         {
             return Errno.Again; // the next list will know more
         }
+        _outvoted = model is null ? default : suspects;
         (Errno status, Errno missing) = await CopyAsync(peers, suspects, null, isUrgent: false);
         return status != Errno.None ? Errno.Again : missing == Errno.BadMessage && theirs != 0 ? hopeless : missing;
     }
@@ -157,6 +161,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
             Install = install,
             Listed = listed,
             IsUrgent = isUrgent,
+            Outvoted = _outvoted,
         };
         bool hasEpoch = Sabotage.Is(SabotageKind.TrimEpochNotHandedOver)
             || Histories.Catalog.TryRaiseEpoch(source.Head.Epoch) == Errno.None;

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Scrub;
+using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Tables;
 
@@ -21,11 +22,16 @@ internal sealed class HistoryScrub(PgShard shard, PgReplica pg)
     /// </summary>
     private readonly Dictionary<ObjectId, ulong[]?> _suspects = [];
 
+    /// <summary>Digest of the kept blocks with plain CRCs that the last <see cref="LookAsync"/> has read; 0 = none. See
+    /// <see cref="KeptContentScrub"/>.</summary>
+    public ulong KeptContents { get; private set; }
+
     /// <summary>Makes this replica's line for an object. Damage is noted for repair.</summary>
     /// <param name="goesOn">Null = kept blocks are not read. Otherwise false ends the reading.</param>
     /// <returns>Null if the image has no snapshots.</returns>
     public async ReactorTask<ScrubLine?> LookAsync(ObjectVersion noted, Func<bool>? goesOn)
     {
+        KeptContents = 0;
         HistoryList list = new(shard.Objects, pg.Id, noted.Object);
         ScrubLine unknown = new(noted.Object, 0, 0, ScrubLine.OfHistory);
         if (shard.Snapshots.Find(noted.Object.Image) is not { } live)
@@ -150,7 +156,13 @@ internal sealed class HistoryScrub(PgShard shard, PgReplica pg)
         {
             shard.Counters.ScrubbedBytes += bytes;
             return shard.Scrubs.PaceAsync(bytes);
-        });
+        }, Note);
         buffer.Release();
+
+        void Note(HistoryRow first, ObjectRead read)
+        {
+            if (Sabotage.Is(SabotageKind.ScrubTrustsKeptCrcs)) { return; }
+            KeptContents = ContentScrub.Fold(KeptContents, read, first.Block, buffer, shard.Objects.ZeroBlockCrc);
+        }
     }
 }

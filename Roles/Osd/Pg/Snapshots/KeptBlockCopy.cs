@@ -38,6 +38,9 @@ internal sealed class KeptBlockCopy(
     /// <summary>True if the copy does not wait for clients.</summary>
     public bool IsUrgent { get; init; }
 
+    /// <summary>Blocks whose kept contents here may be wrong although they have the right checksum.</summary>
+    public BlockSet Outvoted { get; init; }
+
     /// <summary>The rows of <c>own</c> as they were listed. A bad block that no replica has keeps its page, since the
     /// device may give it back later.</summary>
     public required HistoryRow[] Listed { get; init; }
@@ -52,7 +55,8 @@ internal sealed class KeptBlockCopy(
         {
             while (at < own.Count && Order.Compare(own[at], rows[i]) < 0) { at++; }
             bool isHere = at < own.Count && Order.Compare(own[at], rows[i]) == 0 && own[at].HasData
-                && (rows[i].IsDamaged || (rows[i].HasData && own[at].Crc == rows[i].Crc));
+                && (rows[i].IsDamaged || (rows[i].HasData && own[at].Crc == rows[i].Crc))
+                && (rows[i].IsDamaged || !Outvoted.Has(rows[i].Block));
             if (isHere) { rows[i] = own[at].HasPage ? own[at] : own[at] with { Page = FromHere }; }
             else if (rows[i].IsDamaged) { rows[i] = rows[i] with { Page = FromPeer }; }
         }
@@ -88,7 +92,13 @@ internal sealed class KeptBlockCopy(
         bool isGood =
             await read.RunAsync(pg.Id, obj, rows[first].Block, count, buffer,
                 snapshot: rows[first].Stamp) == Errno.None;
-        for (int i = 0; i < count; i++) { isGood &= read.Crcs[i] == rows[first + i].Crc; }
+        for (int i = 0; i < count; i++)
+        {
+            HistoryRow row = rows[first + i];
+            // Without a row of its own, this replica may have a block of any age.
+            isGood &= read.Crcs[i] == row.Crc && (row.Page == FromHere
+                || BlockSum.Of(buffer.Span(i * Units.BlockBytes, Units.BlockBytes)) == row.Crc);
+        }
         Errno status = isGood ? await WriteAsync(first, count, buffer) : Errno.BadMessage;
         buffer.Release();
         return status;
@@ -130,8 +140,7 @@ internal sealed class KeptBlockCopy(
             rows[index] = own[at] with { Page = FromHere };
         }
         bool mayBeHere = rows[index].Page == FromHere // its run may have failed for another block
-            || (at < 0 && !SelfCheckedCrcs.Contains(rows[index].Crc)
-                && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced));
+            || (at < 0 && !Sabotage.Is(SabotageKind.LastKeptCopyReplaced));
         Errno status = mayBeHere ? await CopyOwnAsync(index, 1) : Errno.BadMessage;
         if (status != Errno.BadMessage) { return status; }
         if (await peers.ReadOutdatedAsync(rows[index]) is { } call)

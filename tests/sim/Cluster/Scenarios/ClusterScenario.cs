@@ -271,6 +271,13 @@ internal partial class ClusterScenario : Scenario
     /// <summary>False if the cluster begins with plain CRCs, as one of an older version does.</summary>
     public virtual bool BeginsWithSums => true;
 
+    /// <summary>Set it to let the level of such a cluster rise, which switches its checksums.</summary>
+    public bool IsUpgraded { get; set; }
+
+    /// <summary>True if the OSDs have heard that every PG has checked its blocks with plain CRCs.</summary>
+    public bool HasEndedUpgrade => Shards() is [_, ..] shards
+        && shards.TrueForAll(shard => shard.Map.Cluster is { HasOwnLevel: true, ScrubDueMillis: 0 });
+
     /// <summary>A healthy cluster with its pool and images.</summary>
     protected void Build()
     {

@@ -1,7 +1,6 @@
 using System;
 using System.Linq;
 using Fastblock.Native.Base;
-using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Checks;
@@ -12,7 +11,7 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 /// <summary>The cluster scenario on devices with the older format. Under load one OSD after the other gets
 /// <c>osd.write_once = all</c> at run time. Many crash while their superblocks are written, or soon after. As in a real
 /// cluster, an OSD starts without the setting and gets it again a little later. The cluster also begins with
-/// plain CRCs, and gets <c>upgrade checksums</c> at some moment.</summary>
+/// plain CRCs, and its level rises at some moment.</summary>
 internal sealed class SwitchScenario : ClusterScenario
 {
     /// <summary>Interval of looks at a superblock; about as long as a write.</summary>
@@ -53,16 +52,11 @@ internal sealed class SwitchScenario : ClusterScenario
             osd.WriteOnce = WriteOnceMode.New;
             World.Schedule(World.Prng.Between(1, Draw.TroubleNanos * 2 / 3), () => Tell(osd));
         }
-        AdminNode admin = new(this, "upgrader");
-        admin.Start();
-        ControlRequest upgrade = new() { UpgradeChecksums = new() };
-        World.Schedule(World.Prng.Between(1, Draw.TroubleNanos * 2 / 3), () => admin.Send(upgrade.Clone()));
+        World.Schedule(World.Prng.Between(1, Draw.TroubleNanos * 2 / 3), () => IsUpgraded = true);
         _crashes.Begin();
         base.MakeTrouble();
         _crashes.End();
         Await("every OSD writes once", () => Osds.All(osd => osd.WritesOnce), 30 * Units.NanosPerSecond, State);
-        _ = admin.Command("upgrade checksums", upgrade);
-        admin.Stop();
         Await("every shard keeps sums", () => Shards().TrueForAll(shard => shard.Format.KeepsSums),
             30 * Units.NanosPerSecond, State);
     }
