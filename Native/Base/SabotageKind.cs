@@ -577,6 +577,9 @@ internal enum SabotageKind
     /// <summary>A fold keeps the entries of a damaged checksum page without reading their blocks.</summary>
     StaleChecksumKept,
 
+    /// <summary>A fold keeps those entries of a damaged checksum page that their blocks match.</summary>
+    DamagedPageTrusted,
+
     /// <summary>A trim judges the rows of a removed snapshot without those of the snapshot before it.</summary>
     TrimWithoutOlderSnapshot,
 

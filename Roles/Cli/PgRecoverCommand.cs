@@ -51,7 +51,8 @@ internal static class PgRecoverCommand
         Option<bool> damaged = new("--damaged")
         {
             Description = "Go on from a damaged replica where no whole one is left. "
-                + "What cannot be read there is an I/O error until it is written again.",
+                + "What cannot be read there is an I/O error until it is written again. "
+                + "For named PGs that still serve: accept the blocks whose checksums all replicas have lost.",
         };
         Option<bool> discard = new("--discard")
         {
@@ -96,6 +97,10 @@ internal static class PgRecoverCommand
                     "there is no terminal to ask for a confirmation: nothing was done; --yes does it without asking");
             }
             uint? wanted = parsed.GetValue(from) is { } name ? OsdName.Parse(name) : null;
+            if (parsed.GetValue(damaged) && wanted is null && pgs.Count > 0 && PgSalvage.Fits(parsed, pgs))
+            {
+                return PgSalvage.Run(parsed, pgs, accepts, asks);
+            }
             return Run(parsed, pgs, new Wish(wanted, parsed.GetValue(damaged), discards), accepts, asks);
         });
     }

@@ -132,7 +132,7 @@ internal static class PgScrubCommand
     internal static bool IsForgotten(PgStatus before, PgStatus now) =>
         now.HasLeader && now.Term != before.Term && !HasEnded(before, now);
 
-    private static async ReactorTask<SortedDictionary<ulong, PgStatus>> StatsAsync(ClusterSession session, PgId? pg)
+    internal static async ReactorTask<SortedDictionary<ulong, PgStatus>> StatsAsync(ClusterSession session, PgId? pg)
     {
         ControlReply reply = await session.AskAsync(
             new ControlRequest { PgStats = new PgStatsRequest { Pool = pg?.Pool.Value ?? 0 } }, "pg scrub");
@@ -145,7 +145,8 @@ internal static class PgScrubCommand
     }
 
     /// <returns>Null, or the reason why the PG's leader does not start a pass.</returns>
-    private static async ReactorTask<string?> AskAsync(ClusterSession session, ClusterMap map, PgStatus status)
+    internal static async ReactorTask<string?> AskAsync(ClusterSession session, ClusterMap map, PgStatus status,
+        bool salvages = false)
     {
         if (!status.HasLeader || !map.TryGetOsd(new OsdId(status.Leader), out OsdInfo? osd) || osd.PublicAddress is null
             || !map.TryGetPg(new PgId(status.Pg), out PgInfo? info))
@@ -154,9 +155,10 @@ internal static class PgScrubCommand
         }
         ControlReply reply = await OsdCall.AskAsync(
             session, NodeKeys.NameOf(PeerRole.Osd, status.Leader), osd.PublicAddress,
-            new ControlRequest { PgScrub = new PgScrubRequest { Pg = status.Pg } },
+            new ControlRequest { PgScrub = new PgScrubRequest { Pg = status.Pg, Salvages = salvages } },
             (ushort)map.ShardOf(info, osd.Id));
         if (reply.Status is ControlStatus.StatusPermission) { ClusterSession.Require(reply, "pg scrub"); }
+        if (salvages && reply.PgScrubResult is { Salvages: false }) { return "its leader runs an older release"; }
         return reply.Status is ControlStatus.StatusOk ? null
             : reply.Text.Length > 0 ? reply.Text : reply.Status.ToString();
     }

@@ -175,7 +175,8 @@ internal sealed class HealthCode
     public static readonly HealthCode ObjectUnrepairable = new("OBJECT_UNREPAIRABLE", HealthLevel.HealthErr,
         "{0} PG[|s] [has|have] blocks without a good copy, or objects whose replicas differ",
         "the OSDs' logs name them; blocks without a good copy cannot be read until they are written again: restore "
-        + "that part of the image from a backup; those of snapshots cannot be written: remove each snapshot whose "
+        + "that part of the image from a backup, or, if only their checksums are lost, salvage them with "
+        + "'fastblock pg recover PG --damaged'; those of snapshots cannot be written: remove each snapshot whose "
         + "export fails; replicas that differ are brought in line by 'fastblock pg scrub', unless no majority has "
         + "the same");
 

@@ -46,6 +46,11 @@ internal sealed partial class PgWrites
             Finish(op, DataStatus.Again);
             return;
         }
+        if (rewrite.IsSalvage)
+        {
+            await TakeSalvagedAsync(op, buffer);
+            return;
+        }
         bool isUnreferenced = rewrite.Holders.Count == 0 && _pg.Images.IsUnreferenced(op.Header.ObjectId);
         (Errno status, uint crc) = isUnreferenced ? (Errno.None, rewrite.Crc) : (Errno.NotConnected, 0);
         bool isStored = false;
@@ -76,5 +81,23 @@ internal sealed partial class PgWrites
             op.Stage = WriteOp.OpStage.Ready;
             Propose(op);
         }
+    }
+
+    /// <summary>Takes the copy of this replica without a checksum, unless the block has been written or repaired.
+    /// </summary>
+    private async ReactorTask TakeSalvagedAsync(WriteOp op, PooledBuffer buffer)
+    {
+        if (!await BlockSalvage.TryReadAsync(_shard, _pg.Id, op.Header.ObjectId, op.Header.FirstBlock, buffer))
+        {
+            buffer.Release();
+            Finish(op, DataStatus.Ok);
+            return;
+        }
+        op.Header.Flags = PgOpHeader.FirstBlockInPayload;
+        op.Payload = buffer;
+        uint crc = Crc32C.Compute(buffer.Span(0, Units.BlockBytes));
+        op.PayloadCrcs[0] = _shard.Sums.AreWanted ? BlockSum.Of(buffer.Span(0, Units.BlockBytes), crc) : crc;
+        op.Stage = WriteOp.OpStage.Ready;
+        Propose(op);
     }
 }

@@ -64,7 +64,8 @@ internal sealed class ShardControl(
             ControlRequest.CommandOneofCase.ImageUsage => new() { ImageUsageResult = UsageOf(request.ImageUsage) },
             ControlRequest.CommandOneofCase.PgDigest => await digests.ComputeAsync(new PgId(request.PgDigest.Pg)),
             ControlRequest.CommandOneofCase.PgReplica => DescribeReplica(new PgId(request.PgReplica.Pg)),
-            ControlRequest.CommandOneofCase.PgScrub => BeginScrub(new PgId(request.PgScrub.Pg)),
+            ControlRequest.CommandOneofCase.PgScrub =>
+                BeginScrub(new PgId(request.PgScrub.Pg), request.PgScrub.Salvages),
             ControlRequest.CommandOneofCase.OsdMap => MapPage(request.OsdMap),
             ControlRequest.CommandOneofCase.Probe => Probe.Answer(request.Probe),
             ControlRequest.CommandOneofCase.OsdGrow when Grow is not null => await Grow(request.OsdGrow),
@@ -97,13 +98,14 @@ internal sealed class ShardControl(
         };
     }
 
-    private ControlReply BeginScrub(PgId id)
+    private ControlReply BeginScrub(PgId id, bool salvages)
     {
         if (!replicas.TryGetValue(id, out PgReplica? pg) || pg.Group is not { IsLeader: true })
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState, $"osd.{osd.Value} does not lead pg {id}");
         }
-        return new ControlReply { PgScrubResult = new PgScrubResult { UnderWay = !scrubs.Request(pg) } };
+        bool isNews = scrubs.Request(pg, salvages);
+        return new ControlReply { PgScrubResult = new PgScrubResult { UnderWay = !isNews, Salvages = salvages } };
     }
 
     private ImageUsageResult UsageOf(ImageUsageRequest request)

@@ -312,8 +312,8 @@ internal sealed partial class ObjectMover : IBlockMover, IDisposable
     }
 
     /// <summary>Replaces damaged checksum pages, which say nothing about the blocks that stay, with those of other
-    /// replicas. Of the entries that no replica supplies in time, those that match their blocks are kept. The other
-    /// blocks are then unreadable until they are repaired.</summary>
+    /// replicas. The blocks whose entries no replica supplies in time are unreadable until they are repaired or
+    /// salvaged.</summary>
     /// <returns>False if a damaged page is kept.</returns>
     private async ReactorTask<bool> ReplaceLostPagesAsync()
     {

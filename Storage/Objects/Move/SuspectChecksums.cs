@@ -8,9 +8,9 @@ using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Storage.Objects.Move;
 
-/// <summary>Saves what can be trusted of a damaged checksum page: the entries that their blocks confirm. Any other
-/// entry may be stale. It would then vouch for an older copy of the block, or for the zeros that stand in for a lost
-/// one.</summary>
+/// <summary>Replaces all entries of a damaged checksum page. Any of them may be stale, and would then vouch for an
+/// older copy of the block, or for the zeros that stand in for a lost one. The new entries only tell a salvage whether
+/// the blocks matched.</summary>
 internal sealed class SuspectChecksums : IDisposable
 {
     /// <summary>Pause before the first repetition of failed reads. Each further one is four times as long, up to the
@@ -39,7 +39,7 @@ internal sealed class SuspectChecksums : IDisposable
         }
     }
 
-    /// <summary>Reads the blocks, a slot at a time, and replaces the entries that they do not match.</summary>
+    /// <summary>Reads the blocks, a slot at a time, and replaces their entries.</summary>
     public async ReactorTask SiftAsync(ObjectFold fold)
     {
         long pause = FirstPauseNanos;
@@ -90,7 +90,9 @@ internal sealed class SuspectChecksums : IDisposable
         {
             ref uint crc = ref fold.Crcs[first + _io[i].First];
             ReadOnlySpan<byte> block = _data.Span(_io[i].First * Units.BlockBytes, Units.BlockBytes);
-            if (_io[i].Status is not Errno.None || !BlockSum.Matches(block, crc)) { crc = CrcPageFormat.Unconfirmed; }
+            bool matches = _io[i].Status is Errno.None && BlockSum.Matches(block, crc);
+            if (matches && Sabotage.Is(SabotageKind.DamagedPageTrusted)) { continue; }
+            crc = matches ? CrcPageFormat.Unproven : CrcPageFormat.Unconfirmed;
         }
     }
 }

@@ -18,10 +18,14 @@ internal static class CrcPageFormat
     /// it stays open to repair after a backfill.</summary>
     public const uint Unconfirmed = 0x4F4E4E55;
 
-    /// <summary>True if an entry says nothing about its block.</summary>
-    public static bool IsUnknown(uint crc) => crc is 0 or Unconfirmed;
+    /// <summary>Replaces an entry of a damaged page that its block did match. That proves nothing, since both may be
+    /// outdated. It counts as <see cref="Unconfirmed"/>, but the operator may have the block salvaged.</summary>
+    public const uint Unproven = 0x52504E55;
 
-    public static bool HasUnknown(ReadOnlySpan<uint> crcs) => crcs.ContainsAny(0U, Unconfirmed);
+    /// <summary>True if an entry says nothing about its block.</summary>
+    public static bool IsUnknown(uint crc) => crc is 0 or Unconfirmed or Unproven;
+
+    public static bool HasUnknown(ReadOnlySpan<uint> crcs) => crcs.ContainsAny(0U, Unconfirmed, Unproven);
 
     /// <summary>CRC-32C over the object's name, the page's own number and the page. It is kept in the object's
     /// record. So a page that is torn, rotten, outdated, misplaced or of another object does not match.</summary>

@@ -180,11 +180,14 @@ public sealed class KeeperTests : IDisposable
     }
 
     [Fact]
-    public void A_backfill_saves_the_good_entries_of_the_keepers_damaged_checksum_page()
+    public void The_blocks_of_the_keepers_damaged_checksum_page_can_be_salvaged_after_a_backfill()
     {
         Write(sequence: 2, block: 1);
         _pg.Do(_pg.Leader, shard => RepairTests.InvertSumOfChecksums(shard.Objects, Target));
-        Assert.Equal(DataStatus.Ok, ReadAfterBackfill());
+        Assert.Equal(DataStatus.Io, ReadAfterBackfill());
+        _pg.Do(_pg.Leader, shard => shard.Scrubs.Request(shard.Pgs[0], salvages: true));
+        Wait();
+        Assert.Equal(DataStatus.Ok, _pg.Ask(99, shard => _pg.Client.Read(shard, tag: 99, blocks: 1)));
         Assert.Equal(Enumerable.Repeat((byte)1, Units.BlockBytes), _pg.Client.LastData);
     }
 

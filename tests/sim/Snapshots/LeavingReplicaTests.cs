@@ -18,7 +18,7 @@ public sealed class LeavingReplicaTests : IDisposable
     public enum Damage { LiveBlock, BlockBeneathPatch, OverwrittenObject, KeptBlock, Root }
 
     /// <summary>Why the leaving replica cannot supply it at once.</summary>
-    public enum Obstacle { Down, OwnPage, AllPages, AllPagesAndRestart, AllPagesAndCut }
+    public enum Obstacle { Down, OwnPage, BusyPage, PageAndRestart, PageAndCut }
 
     /// <summary>What meets a damaged checksum page first.</summary>
     public enum Finder { Scrub, Fold, Read }
@@ -40,36 +40,48 @@ public sealed class LeavingReplicaTests : IDisposable
     [Theory]
     [InlineData(Damage.LiveBlock, Obstacle.Down)]
     [InlineData(Damage.LiveBlock, Obstacle.OwnPage)]
-    [InlineData(Damage.LiveBlock, Obstacle.AllPages)]
-    [InlineData(Damage.LiveBlock, Obstacle.AllPagesAndRestart)]
-    [InlineData(Damage.LiveBlock, Obstacle.AllPagesAndCut)]
+    [InlineData(Damage.LiveBlock, Obstacle.BusyPage)]
+    [InlineData(Damage.LiveBlock, Obstacle.PageAndRestart)]
+    [InlineData(Damage.LiveBlock, Obstacle.PageAndCut)]
     [InlineData(Damage.BlockBeneathPatch, Obstacle.Down)]
     [InlineData(Damage.BlockBeneathPatch, Obstacle.OwnPage)]
-    [InlineData(Damage.BlockBeneathPatch, Obstacle.AllPages)]
-    [InlineData(Damage.BlockBeneathPatch, Obstacle.AllPagesAndRestart)]
-    [InlineData(Damage.BlockBeneathPatch, Obstacle.AllPagesAndCut)]
+    [InlineData(Damage.BlockBeneathPatch, Obstacle.BusyPage)]
+    [InlineData(Damage.BlockBeneathPatch, Obstacle.PageAndRestart)]
     [InlineData(Damage.OverwrittenObject, Obstacle.OwnPage)]
-    [InlineData(Damage.OverwrittenObject, Obstacle.AllPages)]
+    [InlineData(Damage.OverwrittenObject, Obstacle.BusyPage)]
     [InlineData(Damage.KeptBlock, Obstacle.Down)]
     [InlineData(Damage.Root, Obstacle.Down)]
     public void The_last_good_copy_reaches_the_new_replica(Damage damage, Obstacle obstacle)
     {
         (ulong snapshot, int contents) = Rot(damage);
         if (obstacle is Obstacle.Down) { Leaving.Host.Kill(); } else { _rig.RotChecksums(Leaving, index: 1); }
-        if (obstacle is not (Obstacle.Down or Obstacle.OwnPage))
-        {
-            foreach (OsdNode osd in Staying) { _rig.RotChecksums(osd); }
-        }
+        Action? release = obstacle is Obstacle.Down or Obstacle.OwnPage ? null : _rig.KeepBusy(Leaving);
         OsdNode spare = _rig.Replace(Leaving);
         Run(seconds: 10);
-        if (obstacle is Obstacle.AllPagesAndRestart) { Leaving.Host.Kill(); }
-        if (obstacle is Obstacle.AllPagesAndCut) { _rig.CutOff(); }
+        if (obstacle is Obstacle.PageAndRestart) { Leaving.Host.Kill(); }
+        if (obstacle is Obstacle.PageAndCut) { _rig.CutOff(); }
+        if (obstacle is not Obstacle.PageAndRestart) { release?.Invoke(); }
         Run(seconds: 120);
-        if (obstacle is Obstacle.Down or Obstacle.AllPagesAndRestart) { Leaving.Start(); }
+        if (obstacle is Obstacle.Down or Obstacle.PageAndRestart) { Leaving.Start(); }
         Pg.World.Network.HealAll();
         Run(seconds: 150);
         Assert.Null(OnePg.GroupOn(Leaving));
         Assert.True(_rig.Stored(spare, snapshot) == contents, "the last good copy is lost");
+    }
+
+    [Theory]
+    [InlineData(Damage.LiveBlock)]
+    [InlineData(Damage.BlockBeneathPatch)]
+    [InlineData(Damage.OverwrittenObject)]
+    public void A_backfill_ends_with_errors_if_every_page_is_damaged(Damage damage)
+    {
+        (ulong snapshot, _) = Rot(damage);
+        _rig.RotChecksums(Leaving, index: 1);
+        foreach (OsdNode osd in Staying) { _rig.RotChecksums(osd); }
+        OsdNode spare = _rig.Replace(Leaving);
+        Run(seconds: 280);
+        Assert.Null(OnePg.GroupOn(Leaving));
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(spare, snapshot));
     }
 
     [Fact]
@@ -80,7 +92,7 @@ public sealed class LeavingReplicaTests : IDisposable
     [Fact]
     public void A_block_that_is_given_up_with_its_page_is_noticed() =>
         Defect.MustBeNoticed(SabotageKind.ChecksumsNotAwaited, "the last good copy is lost",
-            () => The_last_good_copy_reaches_the_new_replica(Damage.LiveBlock, Obstacle.AllPages));
+            () => The_last_good_copy_reaches_the_new_replica(Damage.LiveBlock, Obstacle.BusyPage));
 
     [Theory]
     [InlineData(Damage.KeptBlock)]
@@ -147,7 +159,7 @@ public sealed class LeavingReplicaTests : IDisposable
         Assert.Equal(contents, _rig.Stored(Leaving, snapshot));
     }
 
-    /// <summary>A known limit if the kept block's own entry is lost. The live blocks must not depend on it.</summary>
+    /// <summary>The kept block is lost, which is a known limit. The live blocks must not depend on it.</summary>
     /// <param name="entry">The damaged one; null = the page is unreadable.</param>
     [Theory]
     [InlineData(null)]
@@ -161,7 +173,7 @@ public sealed class LeavingReplicaTests : IDisposable
         Pg.Scrub();
         Run(seconds: 40);
         Assert.Equal(contents, _rig.Stored(Leaving, snapshot: 0, firstBlock: 1, n: 15));
-        Assert.Equal(entry == 1 ? contents : HistoryRig.Unreadable, _rig.Stored(Leaving, snapshot, n: 1));
+        Assert.Equal(HistoryRig.Unreadable, _rig.Stored(Leaving, snapshot, n: 1));
     }
 
     [Theory]

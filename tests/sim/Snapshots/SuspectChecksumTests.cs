@@ -1,16 +1,18 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
+using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Snapshots;
 
-/// <summary>Goal: a damaged checksum page that no other replica can replace in time costs few blocks, and never
-/// vouches for wrong ones.</summary>
+/// <summary>Goal: a damaged checksum page that no other replica can replace in time vouches for no block. Only
+/// the operator's salvage makes its blocks readable without another replica.</summary>
 public sealed class SuspectChecksumTests : IDisposable
 {
     private readonly HistoryRig _rig = new();
@@ -56,6 +58,8 @@ public sealed class SuspectChecksumTests : IDisposable
         _rig.FoldStaleChecksum(Pg.Leader, older: 2);
         Heal();
         Assert.All(Pg.Osds, osd => Assert.True(Stored(osd) == HistoryRig.Unreadable, "wrong contents"));
+        Salvage();
+        Assert.All(Pg.Osds, osd => Assert.True(Stored(osd) == HistoryRig.Unreadable, "wrong contents"));
         Assert.Equal(Stored(Pg.Leader, firstBlock: 1, n: 15), Stored(Follower, firstBlock: 1, n: 15));
         Assert.True(Stored(Follower, firstBlock: 1) > 2);
     }
@@ -65,38 +69,38 @@ public sealed class SuspectChecksumTests : IDisposable
         "wrong contents", A_stale_checksum_does_not_revive_an_older_copy_in_a_backfill);
 
     [Fact]
-    public void Stored_zeros_keep_their_checksums()
+    public void Stored_zeros_get_their_checksums_back()
     {
         _rig.WriteZeros();
         Pg.World.RunFor(Units.NanosPerSecond);
         _rig.FoldStaleChecksum(Follower, older: 1);
-        Assert.Equal((HistoryRig.Unreadable, 0), (Stored(Follower), Stored(Follower, firstBlock: 1, n: 15)));
+        Assert.Equal(HistoryRig.Unreadable, Stored(Follower));
         Heal();
         Assert.Equal(0, Stored(Follower, n: 16));
     }
 
     [Fact]
-    public void A_passing_read_error_costs_no_checksum()
+    public void A_passing_read_error_keeps_no_block_from_a_salvage()
     {
         _rig.MoveHome(Follower);
         _rig.Fold(Follower);
         Pg.World.Network.Isolate(Follower.Host);
         _rig.RotChecksums(Follower);
         _rig.FoldWhileUnreadable(Follower, index: 1);
-        Assert.Equal(2, Stored(Follower, firstBlock: 1, n: 15));
+        Assert.All(ChecksumsOn(Follower)[1..HistoryRig.Blocks], crc => Assert.Equal(CrcPageFormat.Unproven, crc));
     }
 
     [Fact]
-    public void Two_replicas_fill_each_others_gaps()
+    public void Two_damaged_pages_do_not_vouch_for_each_other()
     {
         Pg.Followers[1].Host.Kill();
         _rig.FoldStaleChecksum(Follower, older: 1, index: 3);
         _rig.FoldStaleChecksum(Pg.Leader, older: 1, index: 5);
         Heal();
-        Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
+        Assert.Equal((HistoryRig.Unreadable, HistoryRig.Unreadable), (Stored(Follower), Stored(Pg.Leader)));
     }
 
-    /// <summary>Only the leader's damaged page has the checksum that the followers lack.</summary>
+    /// <summary>Only the leader's damaged page has the checksum of block 3.</summary>
     [Fact]
     public void A_damaged_page_is_not_replaced_by_one_with_gaps()
     {
@@ -105,25 +109,28 @@ public sealed class SuspectChecksumTests : IDisposable
         Heal();
         Pg.Do(Pg.Leader, shard => shard.Repairs.Add(OneShard.Pg, HistoryRig.Target, DamagedBlock.Checksums));
         Heal();
-        Assert.Equal((2, 2), (Stored(Follower, n: 16), Stored(Pg.Leader, n: 16)));
+        Assert.Equal(CrcPageFormat.Unproven, ChecksumsOn(Pg.Leader)[3]);
     }
 
     [Fact]
-    public void A_flipped_bit_on_every_replica_costs_one_block()
+    public void A_flipped_bit_on_every_replica_costs_the_object_until_a_salvage_and_then_one_block()
     {
         RotChecksums(Pg.Osds);
         Pg.Scrub();
         Assert.All(Pg.Osds, osd => Assert.Equal(HistoryRig.Unreadable, Stored(osd, firstBlock: 1))); // it may pass
         Heal();
+        Pg.Scrub();
+        Assert.All(Pg.Osds, osd => Assert.Equal(HistoryRig.Unreadable, Stored(osd, firstBlock: 1)));
+        Salvage();
         Assert.All(Pg.Osds,
             osd => Assert.Equal((HistoryRig.Unreadable, 2), (Stored(osd), Stored(osd, firstBlock: 1, n: 15))));
     }
 
     [Theory]
-    [InlineData(0, false)]
-    [InlineData(55, false)]
-    [InlineData(120, true)]
-    public void A_backfill_that_meets_a_flipped_bit_brings_the_other_blocks(int busySeconds, bool stopsWaiting)
+    [InlineData(0)]
+    [InlineData(55)]
+    [InlineData(120)]
+    public void A_salvage_after_a_backfill_that_has_met_a_flipped_bit_brings_the_other_blocks(int busySeconds)
     {
         _rig.CutOff();
         _rig.Store(Pg.Leader, Pg.Followers[1]);
@@ -133,19 +140,17 @@ public sealed class SuspectChecksumTests : IDisposable
         Action[] releases = Array.ConvertAll(sources, _rig.KeepBusy);
         Pg.World.Network.HealAll();
         Pg.World.RunFor(busySeconds * Units.NanosPerSecond);
-        Assert.Equal(stopsWaiting, Stored(behind, firstBlock: 1) == HistoryRig.Unreadable);
         foreach (Action release in releases) { release(); }
         Heal();
-        if (stopsWaiting) { Pg.Scrub(); } // block 0 stays unreadable on all replicas
+        Assert.Equal(HistoryRig.Unreadable, Stored(behind, firstBlock: 1));
+        Salvage();
         Assert.Equal(newest, Stored(behind, firstBlock: 1, n: 15));
     }
 
     /// <summary>Only the other follower has block 0 with its checksum, and it leaves once the backfill has ended.
     /// </summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_backfill_waits_for_a_good_block_behind_a_damaged_page(bool isLeadersPageDamaged)
+    [Fact]
+    public void A_backfill_waits_for_a_good_block_behind_a_damaged_page()
     {
         _rig.CutOff();
         _rig.Store(Pg.Leader, Pg.Followers[1]);
@@ -155,7 +160,7 @@ public sealed class SuspectChecksumTests : IDisposable
             _rig.MoveHome(osd);
             _rig.Fold(osd);
         }
-        if (isLeadersPageDamaged) { _rig.RotChecksums(Pg.Leader); } else { _rig.RotLive(Pg.Leader); }
+        _rig.RotLive(Pg.Leader);
         _rig.RotChecksums(Pg.Followers[1], index: 1);
         Assert.True(OnePg.GroupOn(Pg.Leader).IsLeader);
         Pg.World.Network.HealAll();
@@ -171,7 +176,7 @@ public sealed class SuspectChecksumTests : IDisposable
     /// <summary>The blocks of the second snapshot lie beneath patches, so the checksum page has their checksums.
     /// </summary>
     [Fact]
-    public void A_repair_of_the_history_saves_the_checksums_of_its_recent_rows()
+    public void A_salvage_after_a_repair_of_the_history_brings_back_what_a_snapshot_shares()
     {
         foreach (OsdNode osd in Pg.Osds)
         {
@@ -188,20 +193,49 @@ public sealed class SuspectChecksumTests : IDisposable
         }
         Heal();
         Pg.Scrub();
-        Heal();
-        Assert.All(Pg.Osds, osd => Assert.Equal(2, _rig.Stored(osd, second, firstBlock: 1, n: 15)));
+        Salvage();
+        Assert.All(Pg.Osds, osd => Assert.Equal(2, _rig.Stored(osd, second, firstBlock: 4, n: 12)));
+        Assert.All(Pg.Osds, osd => Assert.Equal(HistoryRig.Unreadable, _rig.Stored(osd, second, firstBlock: 3, n: 1)));
     }
 
-    /// <summary>A known limit: the right byte is 2.</summary>
+    /// <summary>The right byte is 2.</summary>
     [Fact]
-    public void A_block_that_is_as_stale_as_its_checksum_is_believed_until_a_scrub()
+    public void A_block_that_is_as_stale_as_its_checksum_is_an_error_until_it_is_repaired()
     {
         _rig.FoldStaleChecksum(Follower, older: 1, withBlock: true);
+        Assert.True(Stored(Follower) == HistoryRig.Unreadable, "wrong contents");
         Heal();
-        Assert.Equal(1, Stored(Follower));
-        Pg.Scrub();
-        _rig.AwaitRepairs();
-        Assert.Equal(2, Stored(Follower));
+        Assert.Equal(2, Stored(Follower, n: 16));
+    }
+
+    [Fact]
+    public void A_damaged_page_that_is_trusted_is_noticed() => Defect.MustBeNoticed(SabotageKind.DamagedPageTrusted,
+        "wrong contents", A_block_that_is_as_stale_as_its_checksum_is_an_error_until_it_is_repaired);
+
+    [Fact]
+    public void A_salvage_takes_no_block_of_which_another_replica_has_a_good_copy()
+    {
+        _rig.FoldStaleChecksum(Pg.Followers[1], older: 1, withBlock: true);
+        _rig.FoldStaleChecksum(Pg.Leader, older: 1, withBlock: true);
+        Pg.World.Network.HealAll();
+        Salvage();
+        Assert.All(Pg.Osds, osd => Assert.Equal(2, Stored(osd, n: 16)));
+    }
+
+    /// <summary>Does what 'pg recover --damaged' asks of a PG that serves.</summary>
+    private void Salvage()
+    {
+        Pg.Until("the PG has a leader", () => Pg.Osds.Count(osd => OnePg.GroupOn(osd).IsLeader) == 1);
+        OsdNode leader = Pg.Osds.Single(osd => OnePg.GroupOn(osd).IsLeader);
+        Pg.Do(leader, shard => shard.Scrubs.Request(shard.Pgs[0], salvages: true));
+        Heal();
+    }
+
+    private static uint[] ChecksumsOn(OsdNode osd)
+    {
+        uint[] crcs = new uint[CrcPageFormat.MaxBlocks];
+        Assert.True(OnePg.ShardOf(osd).Objects.Locator.TryCopyCrcs(OneShard.Pg, HistoryRig.Target, crcs, out _, out _));
+        return crcs;
     }
 
     private int Stored(OsdNode osd, int firstBlock = 0, int n = 1) => _rig.Stored(osd, snapshot: 0, firstBlock, n);

@@ -71,8 +71,8 @@ internal sealed class TableRepair(PgShard shard, Log log)
         return Errno.None;
     }
 
-    /// <summary>Folds an object whose checksum page is damaged but readable, which saves the good entries. For callers
-    /// that are about to give up its blocks.</summary>
+    /// <summary>Folds an object whose checksum page is damaged but readable, which notes the blocks that match it.
+    /// For callers that are about to give up its blocks.</summary>
     /// <returns>None = there is nothing to save; Again = it has folded; anything else = not now.</returns>
     public async ReactorTask<Errno> SaveChecksumsAsync(PgId pg, ObjectId obj)
     {
@@ -96,8 +96,8 @@ internal sealed class TableRepair(PgShard shard, Log log)
     /// <returns>None; BadMessage = no replica has them; <see cref="BlockRepair.NotKept"/>; anything else = not now.
     /// </returns>
     /// <param name="known">A block's checksum that they must have.</param>
-    /// <param name="mayFold">True if the damaged page is readable. If no replica has a whole one, a fold then saves its
-    /// good entries.</param>
+    /// <param name="mayFold">True if the damaged page is readable. If no replica has a whole one, a fold then lets the
+    /// blocks be repaired one by one, or salvaged.</param>
     public async ReactorTask<Errno> ReplaceChecksumsAsync(PgReplica pg, ObjectId obj, (int Block, uint)? known = null,
         bool mayFold = false)
     {

@@ -46,6 +46,10 @@ internal sealed partial class ScrubDriver
         int count = _shard.Objects.List(pg.Id, after, page);
         ObjectId? upTo = count == page.Length ? page[count - 1].Object : null;
         ulong before = goesOn ? pg.Scrub.Objects : 0;
+        for (int i = 0; i < count && plan.SalvagesIn == pg.Group!.Term; i++)
+        {
+            if (!await new BlockSalvage(_shard, pg, _log).TryAsync(page[i].Object) || !IsLed(pg)) { return false; }
+        }
         SortedDictionary<DamagedBlock, ulong> suspects = [];
         HistoryScrub histories = new(_shard, pg);
         LostRangeScrub ranges = new(_shard, pg);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Transport;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Storage.Objects;
@@ -51,6 +52,10 @@ internal sealed partial class ScrubDriver
         /// now.</summary>
         public bool IsAnew { get; set; }
 
+        /// <summary>The term in which the operator has asked that the next whole pass salvage blocks; null = none has.
+        /// </summary>
+        public Term? SalvagesIn { get; set; }
+
         /// <summary>Objects whose replicas were found to differ, in this pass or the one before,
         /// and could not be made equal.</summary>
         public SortedSet<DamagedBlock> Different { get; } = [];
@@ -90,13 +95,15 @@ internal sealed partial class ScrubDriver
     }
 
     /// <summary>Scrubs a whole PG that is led here, as soon as possible.</summary>
+    /// <param name="salvages">True if the pass includes a <see cref="BlockSalvage"/>.</param>
     /// <returns>False if that was asked for already.</returns>
-    public bool Request(PgReplica pg)
+    public bool Request(PgReplica pg, bool salvages = false)
     {
         Plan plan = PlanOf(pg);
         bool isNews = !plan.IsWanted;
         (plan.IsWanted, plan.DueNanos) = (true, _shard.Reactor.NowNanos);
-        plan.IsAnew |= isNews;
+        plan.IsAnew |= isNews || salvages;
+        if (salvages) { plan.SalvagesIn = pg.Group!.Term; }
         if (!_running && !_stopping) { _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos); }
         return isNews;
     }
@@ -182,7 +189,11 @@ internal sealed partial class ScrubDriver
             if (!done) { plan!.DueNanos = now + PauseNanos; }
             else
             {
-                if (!pg!.Scrub.IsUnderWay && !plan!.IsAnew) { plan.IsWanted = false; }
+                if (!pg!.Scrub.IsUnderWay && !plan!.IsAnew)
+                {
+                    plan.IsWanted = false;
+                    plan.SalvagesIn = null;
+                }
                 long period = plan!.IsWanted ? 0 : PeriodOf(pg);
                 plan.DueNanos = period == long.MaxValue ? period : now + period;
             }

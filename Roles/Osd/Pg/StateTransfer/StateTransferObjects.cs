@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Raft;
-using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Osd.Space;
 using Fastblock.Storage.Objects;
