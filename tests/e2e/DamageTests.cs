@@ -1,6 +1,7 @@
 using System;
 using System.Diagnostics;
 using System.IO;
+using System.Linq;
 using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Tests.E2e.Kit;
@@ -48,6 +49,33 @@ public sealed class DamageTests
             Shell.Run("qemu-io", "-f", "raw", "-c", $"write {Offset} 4k", server.Uri).Ok();
         }
         cluster.Cli("backup", "now", Image).Ok();
+    }
+
+    /// <summary>The simulator shows what a salvage brings back.</summary>
+    [Needs("nbdcopy")]
+    public void A_salvage_needs_consent_and_takes_no_block_that_fails_a_sound_checksum()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "2", "--osds", "1");
+        Rot(cluster, "osd.0", Prepare(cluster, (5 << 20) + (17 * Units.BlockBytes)));
+        cluster.UntilClean();
+        cluster.Cli("pg", "scrub", "--all").Ok();
+        Shell.Until("the scrub to find the block", () => Damaged().Any(one => ScrubbedAt(one) > 0));
+        JsonElement before = Damaged().Single();
+        string pg = before.GetProperty("pg").GetString()!;
+
+        cluster.Cli("pg", "recover", pg, "--damaged").Refused(2, "can be salvaged");
+        JsonElement begun = cluster.Cli("pg", "recover", pg, "--damaged", "--accept-data-loss", "--yes", "--json")
+            .Ok().Json();
+
+        Assert.Equal(1, begun.GetProperty("salvaging").GetInt32());
+        Shell.Until("the salvage to end, and the block to stay bad",
+            () => Damaged().Any(one => ScrubbedAt(one) > ScrubbedAt(before)));
+        Assert.DoesNotContain("are salvaged", Log(cluster, "osd.0"), StringComparison.Ordinal);
+
+        JsonElement[] Damaged() => [.. cluster.Cli("pg", "ls", "--json").Json().EnumerateArray()
+            .Where(one => one.GetProperty("unrepairable").GetInt32() > 0)];
+
+        static long ScrubbedAt(JsonElement one) => one.GetProperty("scrubbed_ms").GetInt64();
     }
 
     [Needs("nbdcopy")]

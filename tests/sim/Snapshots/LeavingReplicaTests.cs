@@ -53,21 +53,15 @@ public sealed class LeavingReplicaTests : IDisposable
     [InlineData(Damage.Root, Obstacle.Down)]
     public void The_last_good_copy_reaches_the_new_replica(Damage damage, Obstacle obstacle)
     {
-        (ulong snapshot, int contents) = Rot(damage);
-        if (obstacle is Obstacle.Down) { Leaving.Host.Kill(); } else { _rig.RotChecksums(Leaving, index: 1); }
-        Action? release = obstacle is Obstacle.Down or Obstacle.OwnPage ? null : _rig.KeepBusy(Leaving);
-        OsdNode spare = _rig.Replace(Leaving);
-        Run(seconds: 10);
-        if (obstacle is Obstacle.PageAndRestart) { Leaving.Host.Kill(); }
-        if (obstacle is Obstacle.PageAndCut) { _rig.CutOff(); }
-        if (obstacle is not Obstacle.PageAndRestart) { release?.Invoke(); }
-        Run(seconds: 120);
-        if (obstacle is Obstacle.Down or Obstacle.PageAndRestart) { Leaving.Start(); }
-        Pg.World.Network.HealAll();
-        Run(seconds: 150);
-        Assert.Null(OnePg.GroupOn(Leaving));
-        Assert.True(_rig.Stored(spare, snapshot) == contents, "the last good copy is lost");
+        (int found, int contents) = Backfill(damage, obstacle);
+        Assert.True(found == contents, "the last good copy is lost");
     }
+
+    /// <summary>A known limit: no other replica can supply the kept block's checksum while its page is replaced.
+    /// </summary>
+    [Fact]
+    public void A_kept_block_is_an_error_if_its_last_copy_is_cut_off_with_a_damaged_page() =>
+        Assert.Equal(HistoryRig.Unreadable, Backfill(Damage.BlockBeneathPatch, Obstacle.PageAndCut).Found);
 
     [Theory]
     [InlineData(Damage.LiveBlock)]
@@ -366,6 +360,25 @@ public sealed class LeavingReplicaTests : IDisposable
         Run(seconds: 60);
         Assert.False(OnePg.GroupOn(spare).IsRecovering);
         return spare;
+    }
+
+    /// <returns>What the new replica reads, and what was written.</returns>
+    private (int Found, int Contents) Backfill(Damage damage, Obstacle obstacle)
+    {
+        (ulong snapshot, int contents) = Rot(damage);
+        if (obstacle is Obstacle.Down) { Leaving.Host.Kill(); } else { _rig.RotChecksums(Leaving, index: 1); }
+        Action? release = obstacle is Obstacle.Down or Obstacle.OwnPage ? null : _rig.KeepBusy(Leaving);
+        OsdNode spare = _rig.Replace(Leaving);
+        Run(seconds: 10);
+        if (obstacle is Obstacle.PageAndRestart) { Leaving.Host.Kill(); }
+        if (obstacle is Obstacle.PageAndCut) { _rig.CutOff(); }
+        if (obstacle is not Obstacle.PageAndRestart) { release?.Invoke(); }
+        Run(seconds: 120);
+        if (obstacle is Obstacle.Down or Obstacle.PageAndRestart) { Leaving.Start(); }
+        Pg.World.Network.HealAll();
+        Run(seconds: 150);
+        Assert.Null(OnePg.GroupOn(Leaving));
+        return (_rig.Stored(spare, snapshot), contents);
     }
 
     private void Run(int seconds) => Pg.World.RunFor(seconds * Units.NanosPerSecond);

@@ -149,8 +149,11 @@ public sealed class SuspectChecksumTests : IDisposable
 
     /// <summary>Only the other follower has block 0 with its checksum, and it leaves once the backfill has ended.
     /// </summary>
-    [Fact]
-    public void A_backfill_waits_for_a_good_block_behind_a_damaged_page()
+    /// <param name="isLeadersPageDamaged">True if no sound page is left, so that the blocks are errors.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_backfill_waits_for_a_good_block_behind_a_damaged_page(bool isLeadersPageDamaged)
     {
         _rig.CutOff();
         _rig.Store(Pg.Leader, Pg.Followers[1]);
@@ -160,7 +163,7 @@ public sealed class SuspectChecksumTests : IDisposable
             _rig.MoveHome(osd);
             _rig.Fold(osd);
         }
-        _rig.RotLive(Pg.Leader);
+        if (isLeadersPageDamaged) { _rig.RotChecksums(Pg.Leader); } else { _rig.RotLive(Pg.Leader); }
         _rig.RotChecksums(Pg.Followers[1], index: 1);
         Assert.True(OnePg.GroupOn(Pg.Leader).IsLeader);
         Pg.World.Network.HealAll();
@@ -170,7 +173,7 @@ public sealed class SuspectChecksumTests : IDisposable
             Pg.World.RunFor(Units.NanosPerMilli);
         }
         Pg.Followers[1].Host.Kill();
-        Assert.Equal(newest, Stored(Follower, n: 16));
+        Assert.Equal(isLeadersPageDamaged ? HistoryRig.Unreadable : newest, Stored(Follower, n: 16));
     }
 
     /// <summary>The blocks of the second snapshot lie beneath patches, so the checksum page has their checksums.
