@@ -14,9 +14,6 @@ internal enum SabotageKind
     /// <summary>A repeated write is applied again, however late it comes.</summary>
     LateDuplicateWrite,
 
-    /// <summary>New writes go out while a late copy of one that has failed could still be applied after them.</summary>
-    FailedWriteOvertaken,
-
     /// <summary>A write with an unanswered attempt fails although its PG has not cancelled it.</summary>
     FailedWriteKept,
 
@@ -580,6 +577,9 @@ internal enum SabotageKind
     /// <summary>A fold keeps the entries of a damaged checksum page without reading their blocks.</summary>
     StaleChecksumKept,
 
+    /// <summary>A fold keeps those entries of a damaged checksum page that their blocks match.</summary>
+    DamagedPageTrusted,
+
     /// <summary>A trim judges the rows of a removed snapshot without those of the snapshot before it.</summary>
     TrimWithoutOlderSnapshot,
 
@@ -690,6 +690,9 @@ internal enum SabotageKind
 
     /// <summary>A new writer leaves the sessions of ended writers open.</summary>
     SuccessorEndsNobody,
+
+    /// <summary>The writers of a shared image leave a stray to the next writer that opens it.</summary>
+    StrayLeftOpen,
 
     /// <summary>The planner passes over a pool of which only some PGs have split.</summary>
     HalfSplitUnplanned,
@@ -828,6 +831,18 @@ internal enum SabotageKind
 
     /// <summary>A scrub takes blocks with equal plain CRCs for equal.</summary>
     ScrubTrustsPlainCrcs,
+
+    /// <summary>A scrub does so for the blocks that only snapshots have.</summary>
+    ScrubTrustsKeptCrcs,
+
+    /// <summary>A scrub does so in an object that is written meanwhile.</summary>
+    ScrubSkipsBusyContents,
+
+    /// <summary>A scrub leaves a block its plain CRC although all versions of the block have the same.</summary>
+    SelfCheckedCrcKept,
+
+    /// <summary>An upgraded cluster waits for its regular scrubs.</summary>
+    UpgradeWithoutScrub,
 
     /// <summary>A monitor replaces a watcher's map by one that lacks changes: lagging, stale or kept.</summary>
     LaggingMonitorSendsMap,

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Transport;
+using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Storage.Objects;
@@ -50,6 +52,10 @@ internal sealed partial class ScrubDriver
         /// now.</summary>
         public bool IsAnew { get; set; }
 
+        /// <summary>The term in which the operator has asked that the next whole pass salvage blocks; null = none has.
+        /// </summary>
+        public Term? SalvagesIn { get; set; }
+
         /// <summary>Objects whose replicas were found to differ, in this pass or the one before,
         /// and could not be made equal.</summary>
         public SortedSet<DamagedBlock> Different { get; } = [];
@@ -89,13 +95,15 @@ internal sealed partial class ScrubDriver
     }
 
     /// <summary>Scrubs a whole PG that is led here, as soon as possible.</summary>
+    /// <param name="salvages">True if the pass includes a <see cref="BlockSalvage"/>.</param>
     /// <returns>False if that was asked for already.</returns>
-    public bool Request(PgReplica pg)
+    public bool Request(PgReplica pg, bool salvages = false)
     {
         Plan plan = PlanOf(pg);
         bool isNews = !plan.IsWanted;
         (plan.IsWanted, plan.DueNanos) = (true, _shard.Reactor.NowNanos);
-        plan.IsAnew |= isNews;
+        plan.IsAnew |= isNews || salvages;
+        if (salvages) { plan.SalvagesIn = pg.Group!.Term; }
         if (!_running && !_stopping) { _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos); }
         return isNews;
     }
@@ -181,7 +189,11 @@ internal sealed partial class ScrubDriver
             if (!done) { plan!.DueNanos = now + PauseNanos; }
             else
             {
-                if (!pg!.Scrub.IsUnderWay && !plan!.IsAnew) { plan.IsWanted = false; }
+                if (!pg!.Scrub.IsUnderWay && !plan!.IsAnew)
+                {
+                    plan.IsWanted = false;
+                    plan.SalvagesIn = null;
+                }
                 long period = plan!.IsWanted ? 0 : PeriodOf(pg);
                 plan.DueNanos = period == long.MaxValue ? period : now + period;
             }
@@ -197,12 +209,31 @@ internal sealed partial class ScrubDriver
         {
             if (candidate.Group is not { IsLeader: true, IsReady: true }) { continue; }
             Plan its = PlanOf(candidate);
+            if (!its.IsWanted && IsDueAfterUpgrade(candidate)) { WantAfterUpgrade(candidate, its); }
             if (its.DueNanos <= _shard.Reactor.NowNanos && (plan is null || its.DueNanos < plan.DueNanos))
             {
                 (pg, plan) = (candidate, its);
             }
         }
         return pg is not null;
+    }
+
+    /// <summary>True if the marks of a PG get <see cref="ScrubMark.CoversHoles"/>.</summary>
+    private bool CoversHoles(PgReplica pg) => _shard.Format.KeepsSums && pg.Group!.CanAll(HelloFeatures.BlockSums)
+        && !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
+
+    /// <summary>True if the marks of a PG get <see cref="ScrubMark.ChecksOldBlocks"/>.</summary>
+    private bool ChecksOldBlocks(PgReplica pg) => _shard.Map.Cluster is { HasOwnLevel: true } && CoversHoles(pg);
+
+    private bool IsDueAfterUpgrade(PgReplica pg) => _shard.Map.Cluster is { ScrubDueMillis: not 0 }
+        && !pg.Scrub.HasCheckedOldBlocks && ChecksOldBlocks(pg) && !Sabotage.Is(SabotageKind.UpgradeWithoutScrub);
+
+    private void WantAfterUpgrade(PgReplica pg, Plan plan)
+    {
+        plan.IsWanted = true;
+        plan.DueNanos = _shard.Reactor.NowNanos;
+        // A new leader goes on with the pass of its predecessor.
+        plan.IsAnew = !pg.Scrub.IsCheckingOldBlocks;
     }
 
     private sealed class TickTimer(ScrubDriver driver) : TimerEntry
