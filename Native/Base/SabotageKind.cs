@@ -138,6 +138,13 @@ internal enum SabotageKind
     /// <summary>Monitors remember the outcome of every command for ever.</summary>
     OutcomesKept,
 
+    /// <summary>The leading monitor decides an attempt although it may have forgotten the answer to its retry.
+    /// </summary>
+    ExpiredAttemptRuns,
+
+    /// <summary>A client reports a refusal although an earlier attempt of the command may still take effect.</summary>
+    OpenAttemptForgotten,
+
     /// <summary>The monitors accept the steps of a backup job that has lost its turn.</summary>
     LateJobAccepted,
 

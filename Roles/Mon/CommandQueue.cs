@@ -220,6 +220,7 @@ internal sealed class CommandQueue
         if (_proposal == proposal) { _proposal = null; }
         if (HasLastEntryChanged)
         {
+            proposal.Commands.ForEach(command => command.OnCommitted?.Invoke(command));
             proposal.Commands.ForEach(command => command.Answer(command.Reply ?? new ControlReply(), _store.Revision));
             return;
         }

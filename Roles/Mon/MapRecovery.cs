@@ -447,6 +447,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             PermitRules.Doubt(_store.Map, changes);
             guard.RemoveMark(changes);
             facts.Reset(reactor.NowNanos);
+            facts.Answers.Reset(era);
             _refusedOsds.Clear();
             _comeOsds.Clear();
         });

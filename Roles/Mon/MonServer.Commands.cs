@@ -180,7 +180,9 @@ internal sealed partial class MonServer
         if (RequestRules.Of(request.CommandCase).ListsPeers) { UpdatePeersSeen(command.Session); }
         MonVerdict verdict = await EvaluateAsync(command);
         command.Reply = verdict.Reply;
+        command.OnCommitted = NoteDone;
         if (verdict.Awaits is { } job) { _snapshots.Park(command, job); }
+        else if (verdict.Reply.Status is ControlStatus.StatusExpired) { return null; }
         else if (verdict.Reply.Status is not ControlStatus.StatusOk) { Counters.Refusals++; }
         else if (request.MonBackup is { Revision: 0 })
         {
@@ -188,6 +190,9 @@ internal sealed partial class MonServer
         }
         return verdict.Changes;
     }
+
+    private void NoteDone(PendingCommand command) =>
+        _commands.NoteDone(command.Request!, command.Caller!, command.Reply!);
 
     /// <summary>Answers with the status from an old store, and with the only health problem that matters.</summary>
     private async ReactorTask<MonChanges?> DecideOldStatusAsync(PendingCommand command)

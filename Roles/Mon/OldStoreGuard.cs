@@ -68,6 +68,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     public void BeginEra()
     {
         ulong id = reactor.Prng.Next() | 1;
+        facts.Answers.Reset(id);
         queue.EnqueueFirst(() =>
         {
             MonChanges changes = new(_store);

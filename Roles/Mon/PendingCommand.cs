@@ -27,6 +27,9 @@ internal sealed class PendingCommand(Func<PendingCommand, ReactorTask<MonChanges
     /// <summary>The answer, once it has been decided. It stays null if the decision answers later itself.</summary>
     public ControlReply? Reply { get; set; }
 
+    /// <summary>Called when its changes are committed, before it is answered.</summary>
+    public Action<PendingCommand>? OnCommitted { get; set; }
+
     public ReactorTask<MonChanges?> DecideAsync() => decide(this);
 
     public void Answer(ControlReply reply, ulong revision)

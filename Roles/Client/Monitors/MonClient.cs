@@ -34,6 +34,7 @@ internal sealed partial class MonClient : IControlChannelOwner
     private readonly MonClientOptions _options;
     private readonly Prng _prng;
     private readonly MonOutcomes _mons;
+    private readonly CommandTickets _tickets = new();
     private readonly List<IMapListener> _listeners = [];
     private readonly List<Waiter> _waiters = [];
     private readonly RetryTimer _retry;
@@ -138,6 +139,7 @@ internal sealed partial class MonClient : IControlChannelOwner
     /// identity stays the same, so that the command is executed once. Never throws.</summary>
     /// <param name="timeoutNanos">Afterwards the status is Timeout (a monitor was reached, the outcome may be unknown)
     /// or NoConnection. When all monitors refuse this client, it is Permission, at once.</param>
+    /// <returns>A refusal only if the command will never take effect. Otherwise the status is Timeout.</returns>
     public ReactorTask<ControlReply> RequestAsync(ControlRequest request, long timeoutNanos) =>
         request.ImageAcquire is null ? RepeatAsync(request, _reactor.NowNanos + timeoutNanos)
         : AcquireInTurnAsync(request, _reactor.NowNanos + timeoutNanos);
@@ -181,7 +183,9 @@ internal sealed partial class MonClient : IControlChannelOwner
     private async ReactorTask<ControlReply> RepeatAsync(ControlRequest request, long deadline)
     {
         request.ClientInstance = UuidBytes.ToBytes(_options.Instance);
-        (request.ClientSequence, request.HasOpenAttempt) = (++_sequence, false);
+        request.ClientSequence = ++_sequence;
+        bool needsTickets = Attempts.NeedTickets(request);
+        bool hasOpenAttempt = false, hasExpired = false;
         string why = "";
         bool reached = false, wasPutOff = false;
         int redirects = 0;
@@ -190,18 +194,22 @@ internal sealed partial class MonClient : IControlChannelOwner
             ControlChannel? channel = _leader is { IsUp: true } ? _leader : _home;
             if (channel is not { IsUp: true })
             {
-                if (IsRefused) { return ControlCodec.Reply(ControlStatus.StatusPermission, NoConnectionText()); }
+                if (IsRefused)
+                {
+                    ControlReply refusal = ControlCodec.Reply(ControlStatus.StatusPermission, NoConnectionText());
+                    return hasOpenAttempt ? AsUnknown(refusal) : refusal;
+                }
                 _ = await WaitAsync(static client => client.IsConnected || client._leader is { IsUp: true }
                     || client.IsRefused, deadline);
                 continue;
             }
             long attemptEnd = Math.Min(deadline, _reactor.NowNanos + _options.AttemptNanos);
             long sentNanos = _reactor.NowNanos;
+            if (needsTickets) { request.Ticket = _tickets.Next(Map.Era); }
             ControlReply reply = await channel.RequestAsync(WithKnown(request), attemptEnd);
+            if (reply.Ticket is { } ticket) { _tickets.Note(ticket); }
             if (request.ImageAcquire is not null) { AdjustTurns(reply, _reactor.NowNanos - sentNanos); }
-            // A monitor that passes a command on names the leader if it gets no answer itself.
-            request.HasOpenAttempt |= reply.Status is ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection
-                || (request.Relay && reply.Status is ControlStatus.StatusNotLeader);
+            hasOpenAttempt |= needsTickets && LeavesOpen(request, reply);
             switch (reply.Status)
             {
                 case ControlStatus.StatusTimeout:
@@ -230,11 +238,17 @@ internal sealed partial class MonClient : IControlChannelOwner
                     if (reply.Revision != 0) { EndTurn(request); } // it was decided, so only this image has to wait
                     await PauseAsync(deadline);
                     break;
-                case ControlStatus.StatusPermission:
-                    reply.Text += _options.Keys?.Blame;
+                case ControlStatus.StatusExpired:
+                    reached = true;
+                    // A client without a ticket gets its first one so. Further ones expire only under overload.
+                    if (hasExpired) { await PauseAsync(deadline); }
+                    hasExpired = true;
+                    break;
+                case ControlStatus.StatusOk:
                     return reply;
                 default:
-                    return reply;
+                    if (reply.Status is ControlStatus.StatusPermission) { reply.Text += _options.Keys?.Blame; }
+                    return hasOpenAttempt && reply.Ticket is null ? AsUnknown(reply) : reply;
             }
             wasPutOff = reply is { Status: ControlStatus.StatusAgain, Text.Length: > 0 };
             bool isLeaderless = reply is { Status: ControlStatus.StatusNotLeader, LeaderAddress.Length: 0 };
@@ -244,6 +258,23 @@ internal sealed partial class MonClient : IControlChannelOwner
             ? ControlCodec.Reply(ControlStatus.StatusTimeout, IsConnected && why.Length > 0 ? why : TimeoutText())
             : ControlCodec.Reply(ControlStatus.StatusNoConnection, NoConnectionText());
     }
+
+    /// <summary>True if the attempt may take effect after this reply.</summary>
+    private static bool LeavesOpen(ControlRequest request, ControlReply reply) => reply.Status switch
+    {
+        ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection => true,
+        // A monitor that passes a command on names the leader if it gets no answer itself.
+        ControlStatus.StatusNotLeader => request.Relay,
+        // The leader goes on taking a snapshot between two attempts.
+        ControlStatus.StatusAgain => request.SnapshotCreate is not null || request.SeriesSnapshot is not null,
+        _ => false,
+    };
+
+    /// <summary>Replaces a refusal that an earlier attempt could still belie.</summary>
+    private static ControlReply AsUnknown(ControlReply refusal) => Sabotage.Is(SabotageKind.OpenAttemptForgotten)
+        ? refusal
+        : ControlCodec.Reply(ControlStatus.StatusTimeout,
+            $"an earlier attempt may take effect, so repeat the command; the last one was refused: {refusal.Text}");
 
     /// <summary>Waits until a monitor has accepted this client, all have refused it, or
     /// none could be reached.</summary>

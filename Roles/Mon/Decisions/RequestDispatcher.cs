@@ -129,36 +129,64 @@ internal sealed class RequestDispatcher
         {
             return Refuse(ControlStatus.StatusInvalid, "client_instance is not a uuid");
         }
+        // This refusal is not remembered, so it gets no ticket.
         if (Access.Find(caller, out ClientInfo? rights) is { } stranger) { return stranger; }
-        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out byte[] earlier)
-            && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply reply))
+        MonVerdict verdict = await DecideOnceAsync(request, caller, rights, client, new(nowNanos, wallMillis));
+        if (UsesTicket(request)) { verdict.Reply.Ticket = _facts.Answers.IssueTicket(); }
+        return verdict;
+    }
+
+    /// <summary>Notes that the changes of a command are committed. The store may drop its outcome before the tickets of
+    /// its attempts expire.</summary>
+    public void NoteDone(ControlRequest request, Caller caller, ControlReply reply)
+    {
+        _ = UuidBytes.TryRead(request.ClientInstance, out Guid client);
+        _facts.Answers.Note(client, request, NameOf(caller), reply, isDone: true);
+    }
+
+    /// <summary>While a monitor of the previous release may lead, nothing can be promised about late attempts.
+    /// </summary>
+    private bool UsesTicket(ControlRequest request) => request.Ticket is not null && _facts.Map.Cluster!.HasOwnLevel;
+
+    /// <summary>Decides a command, unless another of its attempts has been answered, or may have been.</summary>
+    private async ReactorTask<MonVerdict> DecideOnceAsync(ControlRequest request, Caller caller, ClientInfo? rights,
+        Guid client, LeaderTime now)
+    {
+        string key = NameOf(caller);
+        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, key, out byte[] earlier)
+            && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply stored))
         {
-            return AnswerAgain(reply, request, caller, rights);
+            _facts.Answers.Note(client, request, key, stored, isDone: true);
+            return AnswerAgain(stored, request, caller, rights);
         }
-        // A command that has succeeded is decided again, so that a read gets a current answer.
-        ControlReply? answer = _facts.Answers.Find(client, request, NameOf(caller));
-        MonVerdict verdict = answer is { Status: not ControlStatus.StatusOk } ? Answer(answer)
-            : await DecideAsync(request, caller, rights, nowNanos, wallMillis);
+        if (UsesTicket(request) && !_facts.Answers.Admits(request.Ticket))
+        {
+            return Refuse(ControlStatus.StatusExpired, "the attempt has expired");
+        }
+        // An answer that was too large to keep is made again, but its command may change nothing any more.
+        ControlReply? answer = _facts.Answers.Find(client, request, key, out bool isFinal);
+        MonVerdict verdict = isFinal ? AnswerAgain(answer!, request, caller, rights)
+            : await DecideAsync(request, caller, rights, now.Nanos, now.WallMillis);
         if (verdict.Changes is { IsEmpty: false } changes)
         {
-            if (answer is not null) { verdict = AnswerAgain(answer, request, caller, rights); }
-            // These requests would push all other outcomes out, and may be repeated without one.
-            else if (client == Guid.Empty || request is not { WorkPoll: null, JobStep: null, PairPermit: null })
+            if (answer is null)
             {
+                // These requests would push all other outcomes out, and may be repeated without one.
+                if (client != Guid.Empty && request is { WorkPoll: null, JobStep: null, PairPermit: null })
+                {
+                    ulong kept = _facts.CountKeptOutcomes();
+                    changes.RememberOutcome(client, request.ClientSequence, key, verdict.Reply, kept);
+                }
                 return verdict;
             }
-            else { return Remember(changes, verdict.Reply); }
+            verdict = AnswerAgain(answer, request, caller, rights);
         }
-        // A key that may only read must not be able to make the monitors write, or to push outcomes out.
-        return _facts.Answers.Note(client, request, NameOf(caller), verdict.Reply) is { } kept
-            && request.HasOpenAttempt && rights is null or { MayChange: true }
-            ? Remember(new MonChanges(_facts.Store) { IsOnlyOutcome = true }, kept) : verdict;
-
-        MonVerdict Remember(MonChanges into, ControlReply outcome)
+        else if (verdict.Awaits is null && _snapshots.AwaitRunning(request, key) is { } running)
         {
-            into.RememberOutcome(client, request.ClientSequence, NameOf(caller), outcome, _facts.CountKeptOutcomes());
-            return verdict with { Changes = into };
+            return running;
         }
+        _facts.Answers.Note(client, request, key, verdict.Reply, isDone: false);
+        return verdict;
     }
 
     /// <summary>Repeats an earlier answer. A reservation's record may have been left out of it.</summary>

@@ -55,6 +55,17 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         return await StartAsync(job, command.SeriesSnapshot.CheckOnly, now.Nanos);
     }
 
+    /// <summary>Holds a refusal back while an earlier attempt's job may still take the snapshots, as when the key has
+    /// lost its right since. The job is not prolonged.</summary>
+    /// <returns>Null if the command has no job.</returns>
+    public MonVerdict? AwaitRunning(ControlRequest command, string keyName)
+    {
+        if (command is { SnapshotCreate: null, SeriesSnapshot: null }) { return null; }
+        _ = UuidBytes.TryRead(command.ClientInstance, out Guid instance);
+        SnapshotJob? job = rounds.Jobs.Find(one => one.Asker == (instance, command.ClientSequence, keyName));
+        return job is null ? null : Refuse(ControlStatus.StatusAgain, job.Trouble) with { Awaits = job };
+    }
+
     /// <returns>Null if the request needs a new job.</returns>
     private MonVerdict? FindJob(ControlRequest command, string keyName, long nowNanos, out (Guid, ulong, string) asker)
     {

@@ -56,7 +56,6 @@ internal sealed class EventLog(MonStore store)
     public void Note(MonChanges changes, ControlRequest? request, Caller? caller, MonId leader, long nowNanos,
         long wallMillis)
     {
-        if (changes.IsOnlyOutcome) { return; }
         List<NewEvent> events;
         if (store.Counter(StoreKeys.Behind) > 0)
         {

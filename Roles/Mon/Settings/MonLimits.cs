@@ -13,6 +13,10 @@ internal static class MonLimits
     /// commits make thousands of outcomes in a second.</summary>
     public const int ManyRememberedRequests = 65_536;
 
+    /// <summary>Answers that the leader keeps in memory, and so the life of a ticket. It outlasts the wait in a full
+    /// queue.</summary>
+    public const int RecentAnswers = 2 * QueuedCommands;
+
     public const long RoomyStoreBytes = 128 * Units.MiB;
 
     /// <summary>Outcomes that even the smallest tenant keeps.</summary>

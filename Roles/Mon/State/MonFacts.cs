@@ -82,7 +82,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Revision and time at which this leadership began.</summary>
     public (ulong Revision, long Nanos) Began { get; private set; }
 
-    public RecentAnswers Answers => field ??= new RecentAnswers(PartOf);
+    public RecentAnswers Answers { get; } = new();
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers => field ??= new ServersSeen(PartOf);
 
@@ -120,7 +120,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         Servers.Reset();
         Workers.Reset();
         JobPauses.Reset();
-        Answers.Reset();
+        Answers.Reset(era: 0);
         Locks.Reset(nowNanos);
         Began = (Store.Revision, nowNanos);
     }

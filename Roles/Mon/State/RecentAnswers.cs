@@ -1,78 +1,94 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Shared.Access;
-using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 
 namespace Fastblock.Roles.Mon.State;
 
-/// <summary>The leader's answers to commands that it has refused, or that had nothing to change. TCP may deliver an
-/// earlier attempt after the retry was answered, and that attempt must not take effect. The store has the outcome only
-/// if the client has said that such an attempt exists, which clients before 0.4.0 do not.</summary>
-/// <param name="partOf">Finds the tenant of a key. The tenant with the most answers loses its oldest first.</param>
-internal sealed class RecentAnswers(Func<string, TenantPart> partOf)
+/// <summary>The leader's newest answers to commands. TCP may deliver an earlier attempt after the retry was answered,
+/// and that attempt must not take effect (docs/design/monitors.md, "Late attempts").
+/// <para>Invariant: if <see cref="Admits"/> accepts a ticket, each answer given since its issue is still here.</para>
+/// </summary>
+internal sealed class RecentAnswers
 {
     /// <summary>Largest answer that is kept. Larger ones are lists, or refusals whose text is then dropped.</summary>
     private const int MaxBytes = 1024;
 
-    private readonly Dictionary<Identity, byte[]> _answers = []; // looked up only
-    private readonly SortedDictionary<uint, Queue<Identity>> _ofPools = [];
+    private readonly Dictionary<Identity, Kept> _answers = []; // looked up only
+    private readonly Queue<(Identity Command, ulong Number)> _order = new();
+
+    /// <summary>Era of this leadership; 0 until it has begun.</summary>
+    private ulong _era;
+
+    /// <summary>Number of the newest answer. The first one of an era has 1.</summary>
+    private ulong _newest;
 
     private readonly record struct Identity(Guid Client, ulong Sequence, string Key);
 
-    public void Reset()
+    private readonly record struct Kept(ulong Number, byte[] Reply, bool IsFinal);
+
+    /// <summary>Forgets all answers, and thereby voids all tickets.</summary>
+    public void Reset(ulong era)
     {
         _answers.Clear();
-        _ofPools.Clear();
+        _order.Clear();
+        _era = era;
+        _newest = 0;
     }
 
-    /// <returns>Null if the command has no such answer.</returns>
-    public ControlReply? Find(Guid client, ControlRequest request, string key) =>
-        _answers.TryGetValue(new(client, request.ClientSequence, key), out byte[]? answer)
-            ? ControlReply.Parser.ParseFrom(answer) : null;
+    public AttemptTicket IssueTicket() => new() { Era = _era, Answers = _newest };
 
-    /// <summary>Keeps an answer that has changed nothing, if it is final and the command could change something.
-    /// </summary>
-    /// <returns>The answer as it is kept; null if it is not.</returns>
-    public ControlReply? Note(Guid client, ControlRequest request, string key, ControlReply reply)
+    /// <summary>True if an attempt with this ticket cannot belong to a command whose answer is forgotten.</summary>
+    public bool Admits(AttemptTicket ticket)
     {
-        if (client == Guid.Empty || !MayChange(request)
-            || reply.Status is ControlStatus.StatusAgain or ControlStatus.StatusNotLeader
-            || Shorten(reply) is not { } kept)
+        if (Sabotage.Is(SabotageKind.ExpiredAttemptRuns)) { return true; }
+        ulong forgotten = _newest - (ulong)_order.Count;
+        return _era != 0 && ticket.Era == _era && ticket.Answers >= forgotten && ticket.Answers <= _newest;
+    }
+
+    /// <param name="isFinal">False for a success without changes whose answer was too large to keep.</param>
+    /// <returns>Null if the command has no answer.</returns>
+    public ControlReply? Find(Guid client, ControlRequest request, string key, out bool isFinal)
+    {
+        bool isKnown = _answers.TryGetValue(new(client, request.ClientSequence, key), out Kept kept);
+        isFinal = kept.IsFinal;
+        return isKnown ? ControlReply.Parser.ParseFrom(kept.Reply) : null;
+    }
+
+    /// <summary>Keeps the answer to a command that could change something. A repeated answer gets a new number, since
+    /// the attempts before it may have had newer tickets.</summary>
+    /// <param name="isDone">True if the command's changes are committed.</param>
+    public void Note(Guid client, ControlRequest request, string key, ControlReply reply, bool isDone)
+    {
+        if (client == Guid.Empty || !Attempts.NeedTickets(request) || reply.Status is ControlStatus.StatusAgain)
         {
-            return null;
+            return;
         }
         Identity command = new(client, request.ClientSequence, key);
-        if (_answers.TryAdd(command, kept.ToByteArray())) { Enqueue(command); }
-        return kept;
+        ControlReply kept = Shorten(reply);
+        _newest++;
+        _answers[command] = new Kept(_newest, kept.ToByteArray(), IsFinal: isDone || kept.Status == reply.Status);
+        _order.Enqueue((command, _newest));
+        if (_order.Count <= MonLimits.RecentAnswers) { return; }
+        (Identity oldest, ulong number) = _order.Dequeue();
+        if (_answers[oldest].Number == number) { _ = _answers.Remove(oldest); }
     }
 
-    /// <summary>Some reads need as high a right as a change. Each open asks for the revision by an empty change of the
-    /// flags.</summary>
-    private static bool MayChange(ControlRequest request) =>
-        RequestRules.Of(request.CommandCase).Right is CommandRight.Admin or CommandRight.Manage or CommandRight.Write
-            or CommandRight.Backup or CommandRight.AddOsds
-        && request is { ClusterFlags: null or not { Set: 0, Clear: 0 }, ConfigList: null, HostSecrets: null }
-            and { MonBackup: null };
-
-    private void Enqueue(Identity command)
+    private static ControlReply Shorten(ControlReply reply)
     {
-        uint pool = partOf(command.Key).Pool.Value;
-        if (!_ofPools.TryGetValue(pool, out Queue<Identity>? own)) { _ofPools[pool] = own = new(); }
-        own.Enqueue(command);
-        if (_answers.Count <= MonLimits.RememberedRequests) { return; }
-        (pool, Queue<Identity> longest) = _ofPools.MaxBy(one => one.Value.Count);
-        _ = _answers.Remove(longest.Dequeue());
-        if (longest.Count == 0) { _ = _ofPools.Remove(pool); }
+        if (reply.ReservationResult is { } result)
+        {
+            return new() { ReservationResult = new(result) { Record = null } }; // the map has a newer record
+        }
+        if (reply.CalculateSize() <= MaxBytes) { return reply; }
+        if (reply.Status is ControlStatus.StatusOk)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusFailed, "the command has succeeded, but its answer is lost");
+        }
+        return new() { Status = reply.Status, Code = reply.Code, Text = "run the command again for details" };
     }
-
-    /// <summary>A reservation loses its record, since the map has a newer one.</summary>
-    private static ControlReply? Shorten(ControlReply reply) =>
-        reply.ReservationResult is { } result ? new() { ReservationResult = new(result) { Record = null } }
-        : reply.CalculateSize() <= MaxBytes ? reply
-        : reply.Status is ControlStatus.StatusOk ? null
-        : new() { Status = reply.Status, Code = reply.Code, Text = "run the command again for details" };
 }

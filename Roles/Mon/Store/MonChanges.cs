@@ -21,9 +21,6 @@ internal sealed class MonChanges(MonStore store)
     /// <summary>Revision to raise the store to if it must skip some; 0 = the next one.</summary>
     public ulong RaiseTo { get; init; }
 
-    /// <summary>True if the command itself has changed nothing, so that no event may tell of it.</summary>
-    public bool IsOnlyOutcome { get; init; }
-
     /// <summary>The new values by key, in the order of the keys; null = deleted.</summary>
     public IReadOnlyDictionary<string, byte[]?> Entries => _changes;
 

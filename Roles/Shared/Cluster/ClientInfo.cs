@@ -46,10 +46,6 @@ internal sealed record ClientInfo
     /// <summary>True if the client is a token, with which one host can join.</summary>
     public bool IsToken => May == (ulong)AuthRight.Join;
 
-    /// <summary>False for a token, and for a key that may only read.</summary>
-    public bool MayChange => (May & ~(ulong)(AuthRight.SeeStatus | AuthRight.Join)) != 0
-        || Grants.Any(grant => grant.Level > AuthLevel.Read || grant.Backup);
-
     /// <summary>True if the client has this right for the whole cluster.</summary>
     public bool Has(AuthRight right) => IsAdmin || (May & (ulong)right) != 0;
 

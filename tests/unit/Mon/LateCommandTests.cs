@@ -1,7 +1,9 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
+using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 
@@ -59,47 +61,73 @@ public sealed class LateCommandTests
     }
 
     [Theory]
-    [InlineData(MonLimits.RememberedRequests - 1, false)]
-    [InlineData(MonLimits.RememberedRequests, true)]
-    public void Only_the_newest_refusals_are_kept(int later, bool takesEffect)
+    [InlineData(MonLimits.RecentAnswers - 2, false)]
+    [InlineData(MonLimits.RecentAnswers - 1, true)]
+    public void An_attempt_expires_when_its_answer_is_forgotten(int later, bool hasExpired)
     {
+        _remove.Ticket = BeginEra(1);
         _ = RefuseThenCreate();
-        for (int i = 0; i < later; i++) { _ = _mon.Do(new() { ImageRemove = new() { Pool = "vol", Name = "x" } }); }
-        Assert.Equal(takesEffect, _mon.Repeat(_remove).Status is ControlStatus.StatusOk);
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_new_leader_knows_a_refusal_only_if_the_retry_told_of_its_open_attempt(bool tells)
-    {
-        _remove.HasOpenAttempt = tells;
-        _ = RefuseThenCreate();
-        _mon.Facts.Reset(_mon.Now);
-        _remove.HasOpenAttempt = false;
-        Assert.Equal(tells ? ControlStatus.StatusNotFound : ControlStatus.StatusOk, _mon.Repeat(_remove).Status);
+        Refuse(later);
+        ControlStatus status = hasExpired ? ControlStatus.StatusExpired : ControlStatus.StatusNotFound;
+        Assert.Equal(status, _mon.Repeat(_remove).Status);
+        Assert.True(_mon.Map.TryGetImage("vol", "demo", out _));
     }
 
     [Fact]
-    public void A_refusal_whose_answer_was_lost_is_stored_at_the_retry()
+    public void An_answer_outlives_the_tickets_of_all_attempts_before_its_repetition()
     {
-        ControlReply refusal = RefuseThenCreate();
-        _remove.HasOpenAttempt = true;
-        Assert.Equal(refusal, _mon.Repeat(_remove));
-        _mon.Facts.Reset(_mon.Now);
-        Assert.Equal(refusal, _mon.Repeat(_remove));
+        _remove.Ticket = BeginEra(1);
+        _ = RefuseThenCreate();
+        _remove.Ticket = _mon.Facts.Answers.IssueTicket();
+        Assert.Equal(ControlStatus.StatusNotFound, _mon.Repeat(_remove).Status);
+        Refuse(MonLimits.RecentAnswers - 1);
+        Assert.Equal(ControlStatus.StatusNotFound, _mon.Repeat(_remove).Status);
     }
 
     [Fact]
-    public void A_repeated_read_costs_no_write()
+    public void A_new_leader_decides_no_attempt_that_was_meant_for_another()
     {
-        ulong revision = _mon.Store.Revision;
-        ControlRequest[] reads = [new() { ClusterFlags = new() }, new() { ConfigList = new() }, new() { Df = new() }];
-        foreach (ControlRequest read in reads)
-        {
-            read.HasOpenAttempt = true;
-            Assert.Equal((ControlStatus.StatusOk, revision), (_mon.Do(read).Status, _mon.Store.Revision));
-        }
+        _remove.Ticket = BeginEra(1);
+        _ = RefuseThenCreate();
+        _ = BeginEra(3);
+        ControlReply expired = _mon.Repeat(_remove);
+        Assert.Equal(ControlStatus.StatusExpired, expired.Status);
+        _remove.Ticket = expired.Ticket;
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(_remove).Status);
+    }
+
+    [Fact]
+    public void A_command_is_not_done_again_when_the_store_has_dropped_its_outcome()
+    {
+        _mon.Facts.Options = _mon.Options with { RememberedRequests = 1 };
+        _ = _mon.CreateImage();
+        _remove.Ticket = BeginEra(1);
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(_remove).Status);
+        _ = _mon.CreateImage();
+        Assert.False(_mon.Store.TryGetOutcome(_mon.Client, _remove.ClientSequence, "", out _));
+        Assert.Equal(ControlStatus.StatusOk, _mon.Repeat(_remove).Status);
+        Assert.True(_mon.Map.TryGetImage("vol", "demo", out _));
+    }
+
+    [Fact]
+    public void Nothing_is_promised_while_a_monitor_of_the_previous_release_may_lead()
+    {
+        MonChanges changes = new(_mon.Store);
+        changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes());
+        _mon.Apply(changes);
+        _remove.Ticket = new AttemptTicket();
+        Assert.Null(RefuseThenCreate().Ticket);
+    }
+
+    private AttemptTicket BeginEra(ulong era)
+    {
+        _mon.Facts.Answers.Reset(era);
+        return _mon.Facts.Answers.IssueTicket();
+    }
+
+    private void Refuse(int commands)
+    {
+        for (int i = 0; i < commands; i++) { _ = _mon.Do(new() { ImageRemove = new() { Pool = "vol", Name = "x" } }); }
     }
 
     private ControlReply RefuseThenCreate()

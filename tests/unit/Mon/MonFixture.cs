@@ -88,6 +88,7 @@ internal sealed class MonFixture
         {
             Events?.Note(verdict.Changes, request, Caller, default, Now, WallMillis);
             Apply(verdict.Changes);
+            Commands.NoteDone(request, Caller, verdict.Reply);
         }
         return verdict.Reply;
     }

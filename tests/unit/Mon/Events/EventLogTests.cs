@@ -58,17 +58,6 @@ public sealed class EventLogTests
     }
 
     [Fact]
-    public void A_stored_refusal_is_no_event()
-    {
-        _ = News();
-        ControlRequest remove = new() { SubsystemRemove = new() { Subsystem = "none" }, HasOpenAttempt = true };
-        ulong revision = _mon.Store.Revision;
-        Assert.Equal(ControlStatus.StatusNotFound, _mon.Do(remove).Status);
-        Assert.Equal(revision + 1, _mon.Store.Revision);
-        Assert.Empty(News());
-    }
-
-    [Fact]
     public void Rarer_events_have_their_texts()
     {
         ByteString process = UuidBytes.ToBytes(First);

@@ -5,7 +5,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Mon.Events;
-using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Osd.Pg.Shares;
 using Fastblock.Roles.Shared.Cluster;
@@ -130,24 +129,35 @@ public sealed class TenantRuleTests
     }
 
     [Fact]
-    public void A_refusal_is_stored_only_for_a_key_that_may_change_something()
+    public void A_refusal_holds_after_the_key_has_got_the_right()
     {
         _ = Ok(_world.AddKey("reader", AuthLevel.Read, ["alice"]));
+        ControlRequest remove = new() { ImageRemove = new() { Pool = "alice", Name = "spare" } };
         ulong revision = _world.Mon.Store.Revision;
-        ControlRequest release = new() { ImageRelease = new() { Image = 999 }, HasOpenAttempt = true };
-        Assert.NotEqual(StatusOk, _world.Ask("reader", release).Status);
+        Assert.Equal(StatusPermission, _world.Ask("reader", remove).Status);
         Assert.Equal(revision, _world.Mon.Store.Revision);
-        Assert.NotEqual(StatusOk, _world.Ask("alice", release).Status);
-        Assert.Equal(revision + 1, _world.Mon.Store.Revision);
+        SetRight("reader", AuthLevel.Manage);
+        Assert.Equal(StatusPermission, _world.Repeat("reader", remove).Status);
+        _ = Ok(_world.Ask("reader", remove));
     }
 
     [Fact]
-    public void Refusals_of_a_tenant_do_not_push_out_those_of_another()
+    public void A_snapshot_that_is_being_taken_is_not_refused_when_its_key_loses_the_right()
     {
-        ControlRequest remove = new() { ImageRemove = new() { Pool = "bob", Name = "late" } };
-        Refused(_world.Ask("bob", remove), StatusNotFound, "bob/late");
-        for (int i = 0; i < MonLimits.RememberedRequests; i++) { _ = Remove("alice", "none"); }
-        Assert.NotNull(_world.Mon.Facts.Answers.Find(_world.Mon.Client, remove, "bob"));
+        _ = Ok(_world.AddKey("taker", AuthLevel.Manage, ["alice"]));
+        ControlRequest take = Snapshots.SnapFixture.Create("late", _world.Image("alice/spare").Id.Value);
+        take.ClientInstance = UuidBytes.ToBytes(_world.Mon.Client);
+        Assert.Equal(StatusAgain, _world.Repeat("taker", take).Status);
+        SetRight("taker", AuthLevel.Read);
+        Assert.Equal(StatusAgain, _world.Repeat("taker", take).Status);
+        _world.Advance();
+        _ = Ok(_world.Repeat("taker", take));
+    }
+
+    private void SetRight(string key, AuthLevel level)
+    {
+        AuthGrantName grant = new() { Level = level, Pool = "alice" };
+        _ = Admin(new() { AuthRights = new() { Name = key, Grants = { grant } } });
     }
 
     [Fact]

@@ -69,6 +69,16 @@ internal sealed class TenantWorld
 
     public PoolInfo Pool(string name) => Map.Pools.Single(pool => pool.Name == name);
 
+    /// <summary>Sends one attempt of a command under the identity that it has.</summary>
+    public ControlReply Repeat(string key, ControlRequest request)
+    {
+        Caller admin = Mon.Caller;
+        Mon.Caller = admin with { Name = key, Key = new(KeyOf(key).Span), IsProved = true };
+        ControlReply reply = Mon.Repeat(request);
+        Mon.Caller = admin;
+        return reply;
+    }
+
     /// <summary>Asks with a key, or with "" as an administrator. Snapshots without gates are taken at once.</summary>
     public ControlReply Ask(string key, ControlRequest request)
     {

@@ -1,0 +1,105 @@
+using System;
+using System.Collections.Generic;
+using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Monitors;
+using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.World;
+using Xunit;
+
+namespace Fastblock.Tests.Sim.Mon;
+
+/// <summary>Goal: a command that is refused never takes effect, although the network delays its first attempt.
+/// </summary>
+public sealed class LateAttemptTests
+{
+    private const long Second = Units.NanosPerSecond;
+    private const long DelayNanos = 40 * Second;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_refused_removal_spares_a_later_key_of_that_name(bool hasElection) => RunLateRemoval(hasElection);
+
+    [Fact]
+    public void An_expired_attempt_that_runs_would_be_noticed() => _ =
+        Defect.MustBeNoticed(SabotageKind.ExpiredAttemptRuns, "has taken effect", () => RunLateRemoval(true));
+
+    [Fact]
+    public void A_refusal_that_the_monitors_do_not_keep_is_an_unknown_outcome_after_an_open_attempt() =>
+        RunUnknownKey();
+
+    [Fact]
+    public void A_forgotten_open_attempt_would_be_noticed() => _ =
+        Defect.MustBeNoticed(SabotageKind.OpenAttemptForgotten, "StatusPermission", RunUnknownKey);
+
+    [Fact]
+    public void A_client_without_a_map_gets_its_first_ticket_without_a_pause()
+    {
+        using MonWorld world = MonKeysTests.Make(1, mons: 1);
+        (SimSeat, MonClient) asker = world.NewClient("new", keys: null);
+        List<ControlReply> replies = world.Begin(Removal(), asker: asker);
+        world.Sim.RunFor(19 * Units.NanosPerMilli); // virtual, and less than any pause
+        Assert.Equal(ControlStatus.StatusNotFound, Assert.Single(replies).Status);
+    }
+
+    private static ControlRequest Removal() => new() { AuthRemove = new() { Name = "guest" } };
+
+    private static void RunLateRemoval(bool hasElection)
+    {
+        using MonWorld world = MonKeysTests.Make(1);
+        MonNode first = world.Leader!;
+        (SimSeat, MonClient) asker = world.NewClient("asker", keys: null);
+        Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
+        Func<ControlReply> retry = BeginDelayed(world, first, asker);
+        Assert.Equal(ControlStatus.StatusNotFound, retry().Status);
+        if (hasElection) { ElectAgain(world, first); }
+        _ = MonKeysTests.NewKey(world, "guest", (ulong)AuthRight.SeeStatus);
+        world.Sim.RunFor(DelayNanos);
+        Assert.True(first.Server!.Store.Map.Clients.TryGet("guest", out _), "the refused command has taken effect");
+    }
+
+    private static void RunUnknownKey()
+    {
+        using MonWorld world = MonKeysTests.Make(1, mons: 1);
+        (SimSeat, MonClient) asker = MonKeysTests.NewClient(world, "leaving", (ulong)AuthRight.Admin);
+        _ = MonKeysTests.NewKey(world, "staying", (ulong)AuthRight.Admin);
+        Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
+        Func<ControlReply> retry = BeginDelayed(world, world.Leader!, asker);
+        Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { AuthRemove = new() { Name = "leaving" } }).Status);
+        Assert.Equal(ControlStatus.StatusTimeout, retry().Status);
+        Assert.Contains("an earlier attempt may take effect", retry().Text, StringComparison.Ordinal);
+        Assert.Equal(ControlStatus.StatusPermission, world.Ask(Removal(), asker: asker).Status);
+    }
+
+    /// <summary>Begins a removal whose first attempt stays in the network.</summary>
+    /// <returns>A function that waits for the answer.</returns>
+    private static Func<ControlReply> BeginDelayed(MonWorld world, MonNode leader, (SimSeat Seat, MonClient) asker)
+    {
+        SimHost from = asker.Seat.Process.Host;
+        world.Sim.Network.SlowDown(from, leader.Host, DelayNanos);
+        List<ControlReply> replies = world.Begin(Removal(), asker: asker);
+        world.Sim.RunFor(Units.NanosPerMilli);
+        world.Sim.Network.SlowDown(from, leader.Host, 0);
+        return () =>
+        {
+            world.Require(() => replies.Count > 0, "the answer to the retry");
+            return replies[0];
+        };
+    }
+
+    /// <summary>Makes a monitor lose the lead and win it again, while its connections with clients last.</summary>
+    private static void ElectAgain(MonWorld world, MonNode leader)
+    {
+        do
+        {
+            MonNode[] others = [.. world.Mons.FindAll(mon => mon != leader)];
+            Array.ForEach(others, mon => mon.Kill());
+            world.Require(() => !leader.IsLeader, "it steps down");
+            others[0].Start();
+            world.Require(() => world.Leader is not null, "an election");
+            others[1].Start();
+        }
+        while (world.Leader != leader);
+    }
+}
