@@ -183,6 +183,9 @@ internal enum SabotageKind
     /// <summary>Monitors continue from a store that is older than the cluster's own knowledge.</summary>
     OldStoreServes,
 
+    /// <summary>Monitors that miss a member serve clients although no OSD reports to them.</summary>
+    SecondMapServes,
+
     /// <summary>The next owner of an image gets the next number, which an older store has given out before.</summary>
     GenerationsRepeat,
 

@@ -34,7 +34,7 @@ internal static class OsdListCommands
 
     private static async ReactorTask<ExitCode> ListAsync(ClusterSession session)
     {
-        ClusterMap map = await session.LayoutAsync();
+        ClusterMap map = await session.ServersAsync();
         CommandOutput.Print(session.Json, json => WriteJson(json, map), output =>
         {
             TextTable table = new("OSD", "UP", "IN", ">SIZE", ">WEIGHT", ">SHARDS", "HOST", "PUBLIC", "CLUSTER",
@@ -55,7 +55,7 @@ internal static class OsdListCommands
 
     private static async ReactorTask<ExitCode> TreeAsync(ClusterSession session)
     {
-        ClusterMap map = await session.LayoutAsync();
+        ClusterMap map = await session.ServersAsync();
         CommandOutput.Print(session.Json, json => WriteJson(json, map), output => WriteTree(output, map));
         return ExitCode.Ok;
     }

@@ -280,13 +280,18 @@ internal sealed partial class MonServer
         }
     }
 
-    /// <summary>Does not exit: after a mistaken 'mon alone', this group has the better store, and serves the OSDs.
-    /// </summary>
+    /// <summary>Ends this monitor only if no OSD could vouch for it. After a mistaken 'mon alone', this group has the
+    /// better store, and must serve the OSDs.</summary>
     private async ReactorTask AskAbsentAsync(MonInfo mon)
     {
         ControlReply reply =
             await _dialer.AskMonAsync(mon.Address, JoinRequest(), _reactor.NowNanos + Units.NanosPerSecond);
         if (reply.Text != NodeKeys.Dismissal(Id.Value)) { return; }
+        if (!_facts.HasBootedOsds && IsLeader)
+        {
+            if (_leadership.IsRunning && !_isRemoved) { EndRemovedAsync().Forget(); }
+            return;
+        }
         _facts.MonsGoneAlone[mon.Id.Value] = _reactor.NowNanos;
         if (!_leadership.IsRunning || _hasToldSecondMap) { return; }
         _hasToldSecondMap = true;

@@ -168,6 +168,5 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     /// has shown that it knows no newer map, if there are any OSDs.</summary>
     private bool MustHearAnOsd(ControlRequest request) =>
         RequestRules.Of(request.CommandCase).TakesId && !facts.OsdReports.HasAny
-            && reactor.NowNanos - leadership.ReadyNanos < FirstReportTimeoutNanos
-            && _store.Map.Osds.Exists(static osd => osd.Boots > 0);
+            && reactor.NowNanos - leadership.ReadyNanos < FirstReportTimeoutNanos && facts.HasBootedOsds;
 }

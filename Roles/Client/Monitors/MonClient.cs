@@ -300,18 +300,22 @@ internal sealed partial class MonClient : IControlChannelOwner
 
     /// <summary>Waits for a map as new as the cluster is now. The watched monitor may lag behind the leader, which has
     /// just answered a command of this client or another.</summary>
+    /// <param name="onlyServers">True if the caller looks up no image in the map.</param>
     /// <returns>The leader's status, or Timeout if the map did not arrive.</returns>
-    public async ReactorTask<ControlStatus> CatchUpAsync(long timeoutNanos)
+    public async ReactorTask<ControlStatus> CatchUpAsync(long timeoutNanos, bool onlyServers = false)
     {
         long deadline = _reactor.NowNanos + timeoutNanos;
         while (true)
         {
-            ControlReply reply = await AskRevisionAsync(deadline);
+            ControlReply reply = onlyServers
+                ? await RepeatAsync(new ControlRequest { ClusterFlags = new() { OnlyServers = true } }, deadline)
+                : await AskRevisionAsync(deadline);
             if (reply.Status is not ControlStatus.StatusOk)
             {
                 WhyNoMap = reply.Text;
                 return reply.Status;
             }
+            WhyNoMap = "";
             // Monitors that have since found out that they are behind send no map. They say so
             // when they are asked again.
             long patience = Math.Min(_options.AttemptNanos, deadline - _reactor.NowNanos);

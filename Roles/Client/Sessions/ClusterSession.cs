@@ -197,6 +197,10 @@ internal sealed class ClusterSession
     /// <summary>The same, for a command that needs only monitors, OSDs, pools and PGs.</summary>
     public ReactorTask<ClusterMap> LayoutAsync() => CatchUpAsync(LeftNanos);
 
+    /// <summary>The same, for a command that looks up no image. It also works while a monitor and all OSDs are down.
+    /// </summary>
+    public ReactorTask<ClusterMap> ServersAsync() => CatchUpAsync(LeftNanos, onlyServers: true);
+
     /// <summary>Adds an image to a narrow map, if it exists.</summary>
     public async ReactorTask WatchAsync(ImageId image, long? timeoutNanos = null)
     {
@@ -209,13 +213,13 @@ internal sealed class ClusterSession
         if (!await Mon.WatchImageAsync(image.Pool, image.Image, _deadlineNanos)) { throw NoMap(); }
     }
 
-    private OperatorException NoMap() => Mon.IsConnected
-        ? new(ExitCode.Timeout, "the monitors did not send the cluster map in time")
+    private OperatorException NoMap(string why = "") => Mon.IsConnected
+        ? new(ExitCode.Timeout, $"the monitors did not send the cluster map in time{why}")
         : new(ExitCode.NoConnection, Mon.NoConnectionText());
 
-    private async ReactorTask<ClusterMap> CatchUpAsync(long timeoutNanos)
+    private async ReactorTask<ClusterMap> CatchUpAsync(long timeoutNanos, bool onlyServers = false)
     {
-        ControlStatus status = await Mon.CatchUpAsync(timeoutNanos);
+        ControlStatus status = await Mon.CatchUpAsync(timeoutNanos, onlyServers);
         if (status is ControlStatus.StatusOk) { return Mon.Map; }
         if (status is ControlStatus.StatusPermission)
         {
@@ -225,7 +229,7 @@ internal sealed class ClusterSession
         {
             throw new OperatorException(ExitCode.WrongState, Mon.WhyNoMap);
         }
-        throw NoMap();
+        throw NoMap(Mon.WhyNoMap.Length > 0 ? $": {Mon.WhyNoMap}" : "");
     }
 
     /// <summary>Converts a status to the exit code, which has the same number.</summary>

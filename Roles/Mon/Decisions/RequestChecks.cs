@@ -2,7 +2,6 @@ using System;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
-using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 
@@ -61,30 +60,5 @@ internal static class RequestChecks
         if (UuidBytes.TryRead(uuid, out Guid theirs) && (theirs == Guid.Empty || theirs == ours)) { return true; }
         wrong = $"the device belongs to cluster {theirs}, this is cluster {ours}";
         return false;
-    }
-
-    /// <summary>Refuses clients on the side of a split brain that has no OSD, except for what ends the split. A change
-    /// would be lost with that side, and its map may give a name to another image.</summary>
-    public static MonVerdict? WhyNotThisSide(MonFacts facts, ControlRequest request, Caller caller, long nowNanos)
-    {
-        if (facts.MonsGoneAlone.Count == 0 || facts.OsdReports.HasAny || caller.Role is PeerRole.Osd or PeerRole.Mon
-            || RequestRules.Of(request.CommandCase).Right is CommandRight.Node
-            || request is { Status: not null } or { Health: not null } or { Events: not null }
-                or { MonBackup: not null })
-        {
-            return null;
-        }
-        foreach (MonInfo mon in facts.Map.Cluster!.Mons)
-        {
-            if (!facts.HasGoneAlone(mon.Id.Value, nowNanos)) { continue; }
-            if (nowNanos - facts.SinceNanos < facts.Options.OsdDownAfterNanos)
-            {
-                return MonVerdict.Refuse(ControlStatus.StatusAgain, "the cluster has two maps; waiting for an OSD");
-            }
-            return MonVerdict.Refuse(ControlStatus.StatusWrongState, $"mon.{mon.Id.Value} has gone on alone, and no "
-                + $"OSD uses these monitors: repeat the command with --mon {mon.Address}, and see MON_SPLIT_BRAIN in "
-                + "docs/reference/health.md");
-        }
-        return null;
     }
 }

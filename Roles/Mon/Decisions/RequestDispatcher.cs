@@ -50,6 +50,7 @@ internal sealed class RequestDispatcher
     private readonly TenantCommands _tenants;
     private readonly TenantGuard _guard;
     private readonly StandbyGuard _standbys;
+    private readonly SplitGuard _split;
     private readonly SnapshotCommands _snapshots;
     private readonly LabelCommands _labels;
     private readonly GroupCommands _groups;
@@ -93,6 +94,7 @@ internal sealed class RequestDispatcher
         _tenants = new TenantCommands(facts);
         _guard = new TenantGuard(facts);
         _standbys = new StandbyGuard(facts);
+        _split = new SplitGuard(facts);
         Removal = new ImageRemoval(facts, _images);
         _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
         _labels = new LabelCommands(facts);
@@ -208,7 +210,7 @@ internal sealed class RequestDispatcher
         {
             return old;
         }
-        if (RequestChecks.WhyNotThisSide(_facts, request, caller, nowNanos) is { } split) { return split; }
+        if (_split.WhyNot(request, caller, rights, nowNanos) is { } split) { return split; }
         if (_standbys.WhyNot(request, rights, nowNanos) is { } mirrored) { return mirrored; }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
         return _guard.WhyNot(verdict.Changes, rights) ?? verdict;

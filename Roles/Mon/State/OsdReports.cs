@@ -28,6 +28,17 @@ internal sealed class OsdReports
     /// <summary>True if any OSD has been heard since this monitor began to lead.</summary>
     public bool HasAny => _osds.Values.Exists(osd => HasHeard(osd.Id));
 
+    /// <summary>True if any OSD has booted or reported lately. No grace period counts.</summary>
+    public bool HearsAny(long nowNanos, long withinNanos)
+    {
+        foreach (OsdReport osd in _osds.Values)
+        {
+            long heard = osd.IsBack ? osd.BootedNanos : osd.StatsNanos;
+            if (nowNanos - heard < withinNanos) { return true; }
+        }
+        return false;
+    }
+
     /// <summary>Number of replicas with statistics: for tests.</summary>
     public int ReplicaCount => _replicas.Count;
 

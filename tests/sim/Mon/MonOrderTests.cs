@@ -12,6 +12,7 @@ using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Label;
+using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
 using Xunit;
 
@@ -104,39 +105,78 @@ public sealed class MonOrderTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Two_removed_monitors_that_come_back_keep_a_second_map_and_say_so(bool requiresKeys)
+    public void Two_removed_monitors_that_come_back_serve_no_second_map(bool requiresKeys) => RunReturn(requiresKeys);
+
+    [Fact]
+    public void A_second_map_that_serves_would_be_noticed() => _ =
+        Defect.MustBeNoticed(SabotageKind.SecondMapServes, "may have gone on alone", () => RunReturn(false));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Removed_monitors_without_OSDs_lose_their_leader_when_they_reach_the_survivor(bool requiresKeys)
+    {
+        using MonWorld world = Make(1, mons: 3);
+        (SimSeat Seat, MonClient Client) admin = GoOnAlone(world, requiresKeys);
+        List<MonNode> removed = world.Mons[1..];
+        removed.ForEach(mon => mon.Start());
+        world.Require(() => removed.Exists(mon => mon.Removed.Length > 0), "their leader ends");
+        world.Sim.RunFor(10 * Second);
+        Assert.Same(world.Mons[0], Assert.Single(world.Mons, mon => mon.IsLeader));
+        Assert.Equal(2u, world.Ask(MonWorld.NewOsdRequest(2), asker: admin).OsdNewResult.Id);
+    }
+
+    /// <summary>Cuts the power of all monitors but the first, which goes on alone.</summary>
+    /// <returns>An administrator's client.</returns>
+    private static (SimSeat Seat, MonClient Client) GoOnAlone(MonWorld world, bool requiresKeys)
     {
         AuthMode mode = requiresKeys ? AuthMode.AuthRequired : AuthMode.AuthOptional;
-        using MonWorld world = Make(1, mons: 3);
         (SimSeat Seat, MonClient Client) admin = MonKeysTests.NewClient(world, "admin", (ulong)AuthRight.Admin);
         Assert.Equal(ControlStatus.StatusOk,
             world.Ask(new() { AuthMode = new() { Mode = mode, Force = true } }, asker: admin).Status);
         world.Sim.RunFor(2 * Second);
-        List<MonNode> removed = world.Mons[1..];
-        removed.ForEach(mon => mon.CutPower());
+        world.Mons[1..].ForEach(mon => mon.CutPower());
         Order(world.Mons[0], AloneState.Wanted);
         world.RequireMembers(world.Mons[0]);
-        removed.ForEach(mon => mon.Start());
-        world.Require(() => removed.SelectMany(mon => mon.Lines)
-            .Any(line => line.Contains("two maps", StringComparison.Ordinal)), "their leader warns");
-        world.Sim.RunFor(5 * Second);
-        Assert.Equal(2, world.Mons.Count(mon => mon.IsLeader));
+        return admin;
+    }
 
+    private static void RunReturn(bool requiresKeys)
+    {
+        using MonWorld world = Make(1, mons: 3);
+        _ = world.BootOsd();
+        world.Require(() => !world.Client.Map.Osds[0].Up, "the OSD is down");
+        (SimSeat Seat, MonClient Client) admin = GoOnAlone(world, requiresKeys);
         // Clients with the survivor's map would show the other side that its store is old.
         world.Seat.Do(world.Client.Stop);
         admin.Seat.Do(admin.Client.Stop);
+        List<MonNode> removed = world.Mons[1..];
+        removed.ForEach(mon => world.Sim.Network.CutBoth(mon.Host, world.Mons[0].Host));
+        removed.ForEach(mon => mon.Start());
+        world.Require(() => removed.Exists(mon => mon.IsLeader), "they elect a leader");
         admin = world.NewClient("other side", admin.Seat.Transport.Keys, mons: removed);
+        RequireNoService("may have gone on alone");
+        Assert.False(HealthShowsIt());
+
+        world.Sim.Network.HealAll();
+        world.Require(() => removed.SelectMany(mon => mon.Lines)
+            .Any(line => line.Contains("two maps", StringComparison.Ordinal)), "their leader warns");
         Assert.True(HealthShowsIt());
-        Assert.Contains("gone on alone", world.Ask(MonWorld.NewOsdRequest(2), asker: admin).Text);
-        // A command asks this before it trusts its map.
-        Assert.Contains("gone on alone", world.Ask(new() { ClusterFlags = new() }, asker: admin).Text);
-        Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { Events = new() }, asker: admin).Status);
+        RequireNoService("has gone on alone");
         world.Mons[0].CutPower();
         world.Sim.RunFor(10 * Second);
         Assert.True(HealthShowsIt());
         world.Sim.RunFor(30 * Second);
         Assert.False(HealthShowsIt());
-        Assert.DoesNotContain("gone on alone", world.Ask(MonWorld.NewOsdRequest(2), asker: admin).Text);
+        RequireNoService("may have gone on alone");
+
+        void RequireNoService(string reason)
+        {
+            // A command asks this before it trusts its map.
+            Assert.Contains(reason, world.Ask(new() { ClusterFlags = new() }, seconds: 5, admin).Text);
+            Assert.Contains(reason, world.Ask(MonWorld.NewOsdRequest(2), seconds: 5, admin).Text);
+            Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { Events = new() }, asker: admin).Status);
+        }
 
         bool HealthShowsIt() => world.Ask(new() { Health = new() }, asker: admin).HealthResult.Items
             .Any(item => item.Code == "MON_SPLIT_BRAIN");

@@ -80,18 +80,37 @@ public sealed class MonMemberTests
     [Fact]
     public void A_side_of_a_split_brain_takes_changes_only_if_an_osd_uses_it()
     {
-        Assert.Equal(ControlStatus.StatusOk, AddOsd(0));
+        _ = _mon.WithOsds(1);
         _mon.Facts.Reset(_mon.Now);
         _mon.Facts.MonsGoneAlone[1] = _mon.Now;
         Assert.Equal(ControlStatus.StatusAgain, AddOsd(1));
         _mon.Now += _mon.Options.OsdDownAfterNanos;
         Assert.Equal(ControlStatus.StatusWrongState, AddOsd(1));
+        Assert.Equal(ControlStatus.StatusWrongState, Remove(1).Status);
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { OsdBoot = MonFixture.BootOf(0) }).Status);
         _mon.ReportAll();
         Assert.Equal(ControlStatus.StatusOk, AddOsd(1));
-
-        ControlStatus AddOsd(uint id) => _mon.Do(new() { OsdNew = MonFixture.NewOsd(id, $"h{id}") }).Status;
     }
+
+    [Fact]
+    public void Monitors_that_miss_a_member_take_changes_only_while_an_osd_reports()
+    {
+        AllAlive(except: 2);
+        _ = _mon.WithOsds(1);
+        _mon.ReportAll();
+        Assert.Equal(ControlStatus.StatusOk, AddOsd(1));
+        _mon.Now += _mon.Options.OsdDownAfterNanos;
+        _mon.Facts.ExtendGrace(_mon.Now);
+        Assert.Equal(ControlStatus.StatusAgain, AddOsd(2));
+        Assert.Contains("'fastblock mon rm 2'", _mon.Do(new() { ClusterFlags = new() }).Text, StringComparison.Ordinal);
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { ClusterFlags = new() { OnlyServers = true } }).Status);
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { Status = new() }).Status);
+        Assert.Equal(ControlStatus.StatusOk, Remove(2).Status);
+        AllAlive(except: 2);
+        Assert.Equal(ControlStatus.StatusOk, AddOsd(2));
+    }
+
+    private ControlStatus AddOsd(uint id) => _mon.Do(new() { OsdNew = MonFixture.NewOsd(id, $"h{id}") }).Status;
 
     [Fact]
     public void A_new_monitor_gets_an_id_and_counts_for_nothing_until_it_votes()
