@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Fastblock.Native.Base;
@@ -200,38 +201,84 @@ internal sealed class VstartCluster : IDisposable
             + "vstart?): stop that, or choose another with --nbd-port (0 = any free one)");
     }
 
+    /// <summary>The first monitor of a new cluster is made with keys, and takes the others in. Monitors that are made
+    /// together would obey anybody until they have keys.</summary>
     private void StartMons()
     {
+        List<int> later = [];
+        bool hasAny = Enumerable.Range(0, Mons.Count).Any(id => File.Exists(_directory.MonDevice(id)));
+        if (!hasAny && _settings.Keys is VstartKeys.Required)
+        {
+            throw new OperatorException(ExitCode.NotFound, $"{_directory.MonDevice(0)} is gone: put it back, or see "
+                + "'All monitors are lost' in docs/operate/recover.md");
+        }
         for (int id = 0; id < Mons.Count; id++)
         {
-            string server = $"mon.{id}";
-            if (!File.Exists(_directory.MonDevice(id)))
+            bool isMade = File.Exists(_directory.MonDevice(id));
+            if (!isMade && hasAny && _settings.Keys is VstartKeys.Made or VstartKeys.Required)
             {
-                MakeDevice(_directory.MonDevice(id), path => FormatMon(id, path));
+                later.Add(id);
+                continue;
             }
-            if (TryStart(server, "mon", "--device", _directory.MonDevice(id), "--config", _directory.Config))
-            {
-                Say($"{server} started at {Mons[id]}");
-            }
+            if (!isMade) { MakeDevice(_directory.MonDevice(id), path => FormatMon(id, path)); }
+            StartMon(id);
+            hasAny = true;
         }
         _admin.WaitForStatus("the monitors to answer", status => status is not null);
+        foreach (int id in later)
+        {
+            if (_stop.IsSet) { return; }
+            AddMon(id);
+        }
+        if (Mons.Count > 1 && _settings.Keys is VstartKeys.Made && !_stop.IsSet) { NameMonsInKey(); }
+    }
+
+    private void StartMon(int id)
+    {
+        if (TryStart($"mon.{id}", "mon", "--device", _directory.MonDevice(id), "--config", _directory.Config))
+        {
+            Say($"mon.{id} started at {Mons[id]}");
+        }
+    }
+
+    private void AddMon(int id)
+    {
+        // The cluster may list this monitor: its device is lost, or a start was cut short.
+        if (_admin.Ask(new() { Status = new() }).StatusResult?.Mons.FirstOrDefault(IsMeant) is { } unmade)
+        {
+            VstartServers.Run($"mon.{id}", ["mon", "rm", Text((int)unmade.Id), .. Access]);
+        }
+        MakeDevice(_directory.MonDevice(id), path =>
+            VstartServers.Run($"mon.{id}", ["mon", "add", "--device", path, "--address", Mons[id], .. Access]));
+        StartMon(id);
+        _admin.WaitForStatus($"mon.{id} to join", status => status?.Mons.FirstOrDefault(IsMeant) is { InQuorum: true });
+
+        bool IsMeant(MonStatus mon) => mon.Address == Mons[id];
+    }
+
+    /// <summary>The key was made when the cluster had one monitor.</summary>
+    private void NameMonsInKey()
+    {
+        _admin.WaitForStatus("all monitors to join",
+            status => status?.Mons.All(mon => mon.State is MonRecordState.MonMember) is true);
+        VstartServers.Run("vstart", ["auth", "refresh", _directory.Key, .. Access]);
     }
 
     private void FormatMon(int id, string path)
     {
-        string[] mkfs = ["mon", "mkfs", "--device", path, "--id", Text(id), "--mons", MonList,
-            "--cluster", ClusterUuid(), "--shards", Text(_settings.Shards)];
+        string[] mkfs = ["mon", "mkfs", "--device", path, "--id", Text(id), "--cluster", ClusterUuid(),
+            "--shards", Text(_settings.Shards)];
         bool isNew = _settings.Keys is VstartKeys.Wanted or VstartKeys.Made;
-        if (!isNew || Mons.Count > 1)
+        if (!isNew || id > 0)
         {
-            // Monitors that are made together get their keys once they run: see RequireKeys.
-            VstartServers.Run($"mon.{id}", [.. mkfs, "--auth", "optional"]);
+            // An older version has begun this cluster without keys.
+            VstartServers.Run($"mon.{id}", [.. mkfs, "--mons", MonList, "--auth", "optional"]);
             return;
         }
         // A start that was cut short may have left a key without its monitor.
         NoteKeys(VstartKeys.Wanted);
         File.Delete(_directory.Key);
-        VstartServers.Run($"mon.{id}", [.. mkfs, "--out", _directory.Key]);
+        VstartServers.Run($"mon.{id}", [.. mkfs, "--mons", Mons[0], "--out", _directory.Key]);
         NoteKeys(VstartKeys.Made);
     }
 

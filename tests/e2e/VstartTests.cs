@@ -127,6 +127,8 @@ public sealed class VstartTests
         using VstartCluster cluster = VstartCluster.Start("--mons", "3", "--device", "mem", "--size",
             "512M", "--pgs", "8");
         Assert.Equal(3, cluster.Status().GetProperty("mons").GetArrayLength());
+        // The cluster has required keys from its first moment, so that its mode has never changed.
+        Assert.DoesNotContain("AUTH_MODE", cluster.Cli("events", "--json").Ok().Output, StringComparison.Ordinal);
         cluster.Cli("image", "create", "vol/x", "--size", "32M").Ok();
         cluster.Cli("bench", "rw", "vol/x", "--rw", "randrw", "--qd", "8", "--time", "1", "--verify").Ok();
         foreach (string file in Directory.GetFiles(cluster.Root))
