@@ -312,7 +312,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     /// <param name="takesLater">True to ask OSDs whose keys the store lacks, too. One may have been removed.</param>
     private async ReactorTask<MonMapCopy?> FindCopyAsync(bool takesLater)
     {
-        takesLater |= _store.Map.Cluster!.Auth is not AuthMode.AuthRequired;
+        takesLater |= _store.Map.Cluster!.Auth is not AuthMode.AuthRequired || !Authority.FormerOf(_store).IsNone;
         MonMapCopy? best = null;
         foreach ((uint id, RefusedOsd osd) in _refusedOsds
             .Where(one => takesLater || _store.Map.TryGetOsd(new OsdId(one.Key), out _))

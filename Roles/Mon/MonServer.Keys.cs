@@ -45,7 +45,8 @@ internal sealed partial class MonServer
         _keys = new NodeKeys(PeerRole.Mon, label.NodeId);
         (_transport.Keys, _dialer.Keys) = (_keys, _keys);
         _keys.Follow(_store.Map);
-        _keys.FollowStore(MonList.RemovedBelow(_store), RestoredStore.FirstLaterOsd(_store));
+        _keys.FollowStore(MonList.RemovedBelow(_store), RestoredStore.FirstLaterOsd(_store),
+            Authority.FormerOf(_store));
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
             _log.Warn($"this monitor can prove to nobody who it is: {missing}");
@@ -73,7 +74,8 @@ internal sealed partial class MonServer
         _keyDelta.Full = transaction is null;
         foreach (StoreChange change in transaction?.Changes ?? []) { _keyDelta.Add(change.Key); }
         _keys.Follow(_store.Map, _keyDelta);
-        _keys.FollowStore(MonList.RemovedBelow(_store), RestoredStore.FirstLaterOsd(_store));
+        _keys.FollowStore(MonList.RemovedBelow(_store), RestoredStore.FirstLaterOsd(_store),
+            Authority.FormerOf(_store));
         if (_keyDelta.Full || _keyDelta.Cluster) { SignOwnKey(); }
     }
 

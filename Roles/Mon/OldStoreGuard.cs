@@ -128,6 +128,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     {
         changes.Delete(StoreKeys.Behind);
         if (_store.TryGet(StoreKeys.Restored, out _)) { changes.Delete(StoreKeys.Restored); }
+        if (!Authority.FormerOf(_store).IsNone) { changes.Delete(StoreKeys.FormerAuthority); }
         _newestNamed = 0;
     }
 

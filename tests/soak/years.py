@@ -301,15 +301,16 @@ class Years:
 
     def make_monitors_anew(self) -> None:
         heir = self.hosts[4]
-        cluster = self.ask("status")["cluster"]
         for host in self.hosts[4:]:
             host.lose_monitor()
         store = heir.path("var/lib/fastblock/mon.img")
-        mkfs = manual("recover", "mon mkfs --auth optional")
-        heir.ok(f"{mkfs} --device {store} --cluster {cluster} --mons {heir.address}:7300")
+        mkfs = manual("recover", "mon mkfs --replaces")
+        rescue = self.desk.path("rescue.key")
+        heir.ok(f"{mkfs} {heir.path('etc/fastblock/host.key')} --device {store} --mons {heir.address}:7300 "
+                f"--out {rescue}")
         for host in self.hosts[4:]:
             host.ok(manual("recover", "restart --force --new-monitors"))
-        recover = manual("recover", "mon recover --key none --force")
+        recover = f"{manual('recover', 'mon recover --force --key')} {rescue}"
         until("the OSDs to come", lambda: heir.run(recover)[0] == 0)
         os.remove(self.desk.path("admin.key"))
         heir.ok(f"auth recover --out {self.desk.path('admin.key')}")

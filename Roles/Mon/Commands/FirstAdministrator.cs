@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
@@ -20,7 +21,8 @@ internal sealed record FirstAdministrator(FoundingKeys Founding, string KeyFileT
 {
     public const string Name = "admin";
 
-    public static FirstAdministrator Make(Guid cluster, IReadOnlyList<NetAddress> mons)
+    /// <param name="formerAuthority">That of the lost monitors which this one replaces; none for a new cluster.</param>
+    public static FirstAdministrator Make(Guid cluster, IReadOnlyList<NetAddress> mons, PublicKey formerAuthority)
     {
         if (mons.Count > 1)
         {
@@ -40,6 +42,7 @@ internal sealed record FirstAdministrator(FoundingKeys Founding, string KeyFileT
             AuthoritySecret = ByteString.CopyFrom(authority.Secret),
             AdminName = Name,
             AdminKey = KeyBytes.Of(admin.Public),
+            FormerAuthority = KeyBytes.Of(formerAuthority),
         };
         KeyFile file = new()
         {

@@ -83,11 +83,17 @@ internal static class MonMkfsCommand
                 + "configuration file, or in the working directory. An existing file is never replaced.",
             HelpName = "FILE",
         };
+        Option<string?> replaces = new("--replaces")
+        {
+            Description = "A key file of a cluster whose monitors are all lost, without a backup. The monitor admits "
+                + "that cluster's OSDs, for 'fastblock mon recover'.",
+            HelpName = "KEYFILE",
+        };
         ManualCommand mkfs = new("mkfs",
             "Prepare a device for the first monitor of a new cluster, and make the administrator's key.",
             "fastblock mon mkfs --device /var/lib/fastblock/mon --mons 10.0.0.1:7300",
             "fastblock mon mkfs --device ./mon --mons 127.0.0.1:7300 --out admin.key");
-        foreach (Option option in (Option[])[device, id, mons, cluster, shards, size, auth, keyFile, force])
+        foreach (Option option in (Option[])[device, id, mons, cluster, shards, size, auth, keyFile, replaces, force])
         {
             mkfs.Options.Add(option);
         }
@@ -99,9 +105,15 @@ internal static class MonMkfsCommand
                 config = config with { Cluster = config.Cluster with { Mons = list.Split(',') } };
             }
             IReadOnlyList<NetAddress> addresses = CommonOptions.MonsOf(config);
+            KeyFile? former = parsed.GetValue(replaces) is string old ? KeyReader.Read(old, out _) : null;
+            if (former is not null && (parsed.GetValue(cluster) is not null || parsed.GetValue(auth) != "required"))
+            {
+                throw new OperatorException(ExitCode.Usage, $"{Who}: --replaces takes the cluster and its authority "
+                    + "from the key file: leave out --cluster and --auth");
+            }
             MonMkfs what = new()
             {
-                Cluster = ClusterOf(parsed.GetValue(cluster), addresses.Count),
+                Cluster = former?.Cluster ?? ClusterOf(parsed.GetValue(cluster), addresses.Count),
                 Id = new MonId(parsed.GetValue(id) ?? IdOf(addresses, LocalRoute.IsOwn)),
                 Mons = addresses,
                 Shards = parsed.GetValue(shards),
@@ -116,7 +128,9 @@ internal static class MonMkfsCommand
             if (parsed.GetValue(auth) == "required")
             {
                 string keyPath = parsed.GetValue(keyFile) ?? UsualKeyFile(config);
-                RunWithKeys(path, bytes, what, parsed.GetValue(force), json, keyPath);
+                PublicKey authority = former?.Authority ?? default;
+                FirstAdministrator admin = FirstAdministrator.Make(what.Cluster, what.Mons, authority);
+                RunWithKeys(path, bytes, what, parsed.GetValue(force), json, keyPath, admin);
             }
             else if (parsed.GetValue(keyFile) is null) { Run(path, bytes, what, parsed.GetValue(force), json, Who); }
             else { throw new OperatorException(ExitCode.Usage, $"{Who}: --auth optional makes no key for --out"); }
@@ -129,9 +143,9 @@ internal static class MonMkfsCommand
     private static string UsualKeyFile(FastblockConfig config) =>
         Path.Combine(Path.GetDirectoryName(config.Cluster.KeyPlaces?.ConfigFile) ?? "", KeyPlaces.FileName);
 
-    private static void RunWithKeys(string path, long newBytes, MonMkfs what, bool force, bool json, string keyPath)
+    private static void RunWithKeys(string path, long newBytes, MonMkfs what, bool force, bool json, string keyPath,
+        FirstAdministrator admin)
     {
-        FirstAdministrator admin = FirstAdministrator.Make(what.Cluster, what.Mons);
         // The key comes first, so that no failure leaves a cluster whose key nobody has.
         KeyReader.Write(keyPath, admin.KeyFileText);
         try

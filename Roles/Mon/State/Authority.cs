@@ -38,6 +38,10 @@ internal static class Authority
     public static ClusterInfo Found(MonChanges changes, ClusterInfo cluster, FoundingKeys keys)
     {
         Put(changes, new AuthorityRecord { Secret = keys.AuthoritySecret, NextSerial = 1 });
+        if (!keys.FormerAuthority.IsEmpty)
+        {
+            changes.Put(StoreKeys.FormerAuthority, keys.FormerAuthority.ToByteArray());
+        }
         changes.Put(AdministratorOf(keys.AdminName, keys.AdminKey, cluster.CreatedMillis));
         return cluster.With(ClusterFlag.Encrypt) with
         {
@@ -45,6 +49,11 @@ internal static class Authority
             Auth = AuthMode.AuthRequired,
         };
     }
+
+    /// <returns>The authority of the lost monitors that these replace; none once they have recovered the map.</returns>
+    public static PublicKey FormerOf(MonStore store) =>
+        store.TryGet(StoreKeys.FormerAuthority, out StoreValue value)
+        && PublicKey.TryRead(value.Bytes, out PublicKey key) ? key : default;
 
     /// <summary>Returns the record of a client that may do everything.</summary>
     public static AuthRecord AdministratorOf(string name, Google.Protobuf.ByteString key, long wallMillis) => new()

@@ -43,6 +43,10 @@ internal static class StoreKeys
     /// keys.</summary>
     public const string AuthorityWanted = "secret/wanted";
 
+    /// <summary>Public key of the authority of lost monitors, whose OSDs are admitted until 'mon recover' is done.
+    /// </summary>
+    public const string FormerAuthority = "secret/former";
+
     /// <summary>TurnRecord: the process that may restart servers now.</summary>
     public const string Turn = "turn";
 

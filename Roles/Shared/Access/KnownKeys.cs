@@ -28,6 +28,9 @@ internal sealed record KnownKeys
     /// <summary>At a monitor from a backup: id of the first OSD that is newer. Otherwise null.</summary>
     public ulong? FirstLaterOsd { get; init; }
 
+    /// <summary>At a monitor that replaces lost ones and lacks their map: their authority. Otherwise none.</summary>
+    public PublicKey FormerAuthority { get; init; }
+
     /// <summary>Uuid of the cluster; Guid.Empty = not known yet.</summary>
     public Guid Cluster { get; private init; }
 
@@ -58,7 +61,7 @@ internal sealed record KnownKeys
 
     /// <summary>True for an OSD that the map cannot know. It may have the only copy of a newer map.</summary>
     public bool IsLaterOsd(PeerRole role, uint id) =>
-        role is PeerRole.Osd && id >= FirstLaterOsd && KeyOf(role, id).IsNone;
+        role is PeerRole.Osd && (id >= FirstLaterOsd || !FormerAuthority.IsNone) && KeyOf(role, id).IsNone;
 
     /// <returns>The key of a node; none if it has none, or if the map does not know the node.</returns>
     public PublicKey KeyOf(PeerRole role, uint id) => Find(role, id).Key;

@@ -74,10 +74,17 @@ internal sealed class NodeKeys(PeerRole role, uint nodeId) : IKeyRing, IPeerKeys
     public void Follow(ClusterMap map, MapDelta? delta = null) => _known = _known.Follow(map, delta);
 
     /// <summary>Follows what a monitor's store says about nodes that its map lacks.</summary>
-    public void FollowStore(ulong monsRemovedBelow, ulong? firstLaterOsd)
+    public void FollowStore(ulong monsRemovedBelow, ulong? firstLaterOsd, PublicKey formerAuthority = default)
     {
-        if (_known.MonsRemovedBelow == monsRemovedBelow && _known.FirstLaterOsd == firstLaterOsd) { return; }
-        _known = _known with { MonsRemovedBelow = monsRemovedBelow, FirstLaterOsd = firstLaterOsd };
+        bool isSame = _known.MonsRemovedBelow == monsRemovedBelow && _known.FirstLaterOsd == firstLaterOsd
+            && _known.FormerAuthority == formerAuthority;
+        if (isSame) { return; }
+        _known = _known with
+        {
+            MonsRemovedBelow = monsRemovedBelow,
+            FirstLaterOsd = firstLaterOsd,
+            FormerAuthority = formerAuthority,
+        };
     }
 
     /// <summary>Recalls the map's copy on this node's device. The certificate is durable at once, the copy a little
@@ -182,8 +189,8 @@ internal sealed class NodeKeys(PeerRole role, uint nodeId) : IKeyRing, IPeerKeys
         }
         bool isSignatureEnough = !known.HasMap || known.IsLaterOsd(role, id)
             || Sabotage.Is(SabotageKind.NodeKeyNotCompared);
-        if (expected.IsNone
-            && (!isSignatureEnough || known.Authority.IsNone || !certificate.IsSignedBy(known.Authority)))
+        PublicKey signer = known.FormerAuthority.IsNone ? known.Authority : known.FormerAuthority;
+        if (expected.IsNone && (!isSignatureEnough || signer.IsNone || !certificate.IsSignedBy(signer)))
         {
             // A node that was removed still has its certificate. One that is newer than this map comes again.
             return known.Mode is not AuthMode.AuthRequired ? null

@@ -66,9 +66,9 @@ lose_the_backup() {
     end_servers TERM osd.0
     end_servers KILL mon.0
     rm "$data/mon.0.img"
-    fastblock mon mkfs --device "$data/mon.0.img" --cluster "$(cat "$data/cluster.uuid")" --mons 127.0.0.1:7300 \
-        --auth optional
+    fastblock mon mkfs --device "$data/mon.0.img" --replaces "$data/fastblock.key" --mons 127.0.0.1:7300 \
+        --out rescue.key
     start_server mon.0
     start_server osd.0 --new-monitors --key none
-    await vol/new fastblock mon recover --key none --force --check
+    await vol/new fastblock mon recover --key rescue.key --force --check
 }

@@ -54,6 +54,21 @@ public sealed class NodeKeysTests
     }
 
     [Fact]
+    public void A_monitor_that_replaces_lost_ones_believes_only_osds_that_their_authority_has_signed()
+    {
+        SigningKey former = KeyOf(5);
+        Put(AuthMode.AuthRequired);
+        _keys.FollowStore(0, null, former.Public);
+        Assert.Null(_keys.Judge(Former("osd.20"), out _));
+        Assert.All([Unsigned(Stranger, "osd.20"), Former("osd.3"), Former("mon.20"), Former("admin")],
+            certificate => Assert.NotNull(_keys.Judge(certificate, out _)));
+        _keys.FollowStore(0, null);
+        Assert.NotNull(_keys.Judge(Former("osd.20"), out _));
+
+        Certificate Former(string name) => Certificate.Sign(former, Cluster, Stranger.Public, name, 5);
+    }
+
+    [Fact]
     public void New_monitors_are_believed_until_a_map_names_their_keys()
     {
         (ClusterMap map, NodeKeys keys) = (new(), new(PeerRole.Osd, 3));
