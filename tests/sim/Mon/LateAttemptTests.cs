@@ -49,7 +49,9 @@ public sealed class LateAttemptTests
     {
         using MonWorld world = MonKeysTests.Make(1);
         MonNode first = world.Leader!;
-        (SimSeat, MonClient) asker = world.NewClient("asker", keys: null);
+        // It watches a follower, because a monitor without a leader would close that connection.
+        MonNode follower = world.Mons.Find(mon => mon != first)!;
+        (SimSeat, MonClient) asker = world.NewClient("asker", keys: null, mons: [follower]);
         Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
         Func<ControlReply> retry = BeginDelayed(world, first, asker);
         Assert.Equal(ControlStatus.StatusNotFound, retry().Status);

@@ -188,12 +188,17 @@ public sealed class MonKeysTests
             Assert.False(clients.TryFind(token.Public, out _));
             (string Host, SigningKey Key, ControlRequest Request, List<ControlReply> Box) winner =
                 Assert.Single(rivals, rival => clients.TryFind(rival.Key.Public, out _));
-            Assert.All(rivals.Where(rival => rival.Host != winner.Host),
-                rival => Assert.Equal(ControlStatus.StatusPermission, rival.Box[0].Status));
+            // A host whose attempt got no answer cannot know whether it has used the token up itself.
+            Assert.All(rivals.Where(rival => rival.Host != winner.Host), rival =>
+                Assert.True(rival.Box[0].Status is ControlStatus.StatusPermission || IsUnknown(rival.Box[0])));
+            Assert.True(winner.Box[0].Status is ControlStatus.StatusOk || IsUnknown(winner.Box[0]));
             // Its answer may have died with the leader: it asks again with its own key.
             ControlReply again = world.Ask(winner.Request, 60, With(winner.Key, HostClients.NameOf(winner.Host)));
             _ = metricsTokens.Add(again.HostJoinResult.Settings.MetricsToken);
         }
         _ = Assert.Single(metricsTokens);
+
+        static bool IsUnknown(ControlReply reply) => reply.Status is ControlStatus.StatusTimeout
+            && reply.Text.Contains("the last one was refused", StringComparison.Ordinal);
     }
 }

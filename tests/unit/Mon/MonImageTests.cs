@@ -380,7 +380,7 @@ public sealed class MonImageTests
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(first).Status);
         Assert.Equal(ControlStatus.StatusOk, _mon.Repeat(first).Status);
         for (int i = 0; i < MonLimits.RememberedRequests; i++) { _mon.CreateImage($"i{i}", 512); }
-        Assert.Equal(ControlStatus.StatusExists, _mon.Repeat(first).Status);
+        Assert.False(_mon.Store.TryGetOutcome(_mon.Client, first.ClientSequence, "", out _));
         int kept = _mon.Store.Values.Count(pair => pair.Key.StartsWith(StoreKeys.Requests, StringComparison.Ordinal));
         Assert.Equal(MonLimits.RememberedRequests, kept);
     }
