@@ -147,7 +147,7 @@ internal static class JoinCommand
         ClusterCalls cluster = host.ClusterWith(key, files.HostKey, mons);
         cluster.Until("the monitors", async session =>
         {
-            ControlRequest question = new() { ClusterFlags = new ClusterFlagsRequest() };
+            ControlRequest question = new() { ClusterFlags = new() { OnlyServers = true } };
             if ((await ClusterCalls.TryAsync(session, question)).Status is ControlStatus.StatusPermission)
             {
                 return "they do not know the new key yet";

@@ -148,7 +148,7 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
     /// <summary>Returns the session's map as it is now, within a wait.</summary>
     public async ReactorTask<ClusterMap> MapAsync(ClusterSession session)
     {
-        ControlReply reply = await AskAsync(session, new ControlRequest { ClusterFlags = new() { OnlyServers = true } });
+        ControlReply reply = await AskAsync(session, new() { ClusterFlags = new() { OnlyServers = true } });
         return await session.Mon.WaitForEpochAsync(new Epoch(reply.Revision), LookNanos) ? session.Mon.Map
             : throw new OperatorException(ExitCode.NoConnection, "the monitors have not sent the cluster map");
     }

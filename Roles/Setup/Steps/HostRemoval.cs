@@ -44,7 +44,8 @@ internal sealed class HostRemoval(ThisHost host)
         }
         if (State.Leaving is not (Emptied or Ended))
         {
-            if (Cluster.TryKey(new() { ClusterFlags = new() }, out _).Status is ControlStatus.StatusPermission)
+            ControlRequest question = new() { ClusterFlags = new() { OnlyServers = true } };
+            if (Cluster.TryKey(question, out _).Status is ControlStatus.StatusPermission)
             {
                 throw new OperatorException(ExitCode.Permission, "leave: the cluster does not know this host's key, "
                     + "as after 'host rm': 'fastblock leave --force' stops its servers and forgets the cluster");
