@@ -73,9 +73,35 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     /// <summary>Carries the request out, or says why it is not needed.</summary>
     public void OnRequest(ControlSession session, ulong id, ControlRequest request)
     {
-        if (guard.IsStoreOld) { RecoverAsync(session, id, request).Forget(); }
+        if (WhyNotAgain(request) is { } earlier) { Answer(session, id, request, earlier); }
+        else if (guard.IsStoreOld) { RecoverAsync(session, id, request).Forget(); }
         else if (MustWaitForOsds()) { session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain, NoOsdYetText)); }
-        else { session.Reply(id, AnswerNotOld(request)); }
+        else { Answer(session, id, request, AnswerNotOld(request)); }
+    }
+
+    /// <returns>Null unless this attempt has expired, or its command has been refused.</returns>
+    private ControlReply? WhyNotAgain(ControlRequest request)
+    {
+        if (!facts.UsesTicket(request)) { return null; }
+        if (_overdue is { } overdue && IsSame(overdue.Request, request) && guard.IsStoreOld) { return null; }
+        if (!facts.Answers.Admits(request.Ticket))
+        {
+            return ControlCodec.Reply(ControlStatus.StatusExpired, RecentAnswers.ExpiredText);
+        }
+        _ = UuidBytes.TryRead(request.ClientInstance, out Guid client);
+        return facts.Answers.Find(client, request, key: "", out _);
+    }
+
+    /// <summary>Sends an answer that changes nothing. A refusal is kept for the command's other attempts.</summary>
+    private void Answer(ControlSession session, ulong id, ControlRequest request, ControlReply reply)
+    {
+        if (reply.Status is ControlStatus.StatusWrongState)
+        {
+            _ = UuidBytes.TryRead(request.ClientInstance, out Guid client);
+            facts.Answers.Note(client, request, key: "", reply, isDone: false);
+        }
+        if (facts.UsesTicket(request)) { reply.Ticket = facts.Answers.IssueTicket(); }
+        session.Reply(id, reply);
     }
 
     /// <summary>Notes the present addresses of the OSDs, which the store may not know.</summary>
@@ -133,7 +159,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         if (_overdue is { } overdue && IsSame(overdue.Request, request))
         {
             _overdue = null;
-            session.Reply(id, overdue.Reply);
+            Answer(session, id, request, overdue.Reply);
             return;
         }
         if (_isRunning || (_queuedBy == leadership.Number && queue.IsBusy))
@@ -152,7 +178,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         if (reply.MonRecoverResult is not { Done: true })
         {
             _overdue = (request, reply);
-            session.Reply(id, reply);
+            Answer(session, id, request, reply);
             return;
         }
         _recovered = (request.ClientInstance, request.ClientSequence, reply);

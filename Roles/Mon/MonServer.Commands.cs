@@ -145,6 +145,11 @@ internal sealed partial class MonServer
             case ControlRequest.CommandOneofCase.OsdBoot:
                 _recovery.NoteRefused(request);
                 break;
+            // A final refusal needs the queue, which confirms the leadership.
+            case not ControlRequest.CommandOneofCase.None
+                when _facts.UsesTicket(request) && !_queue.IsFull(_facts.PartOf(caller.Name)):
+                Enqueue(DecideAsync, session, id, request, caller);
+                return;
             default:
                 break;
         }
@@ -167,13 +172,14 @@ internal sealed partial class MonServer
 
     private async ReactorTask<MonChanges?> DecideAsync(PendingCommand command)
     {
-        if (IsStoreOld) // that was noticed while the command waited
+        if (IsStoreOld) // that may have been noticed while the command waited
         {
             if (command.Request is { Status: not null } or { Overview: not null } or { Health: not null })
             {
                 return await DecideOldStatusAsync(command);
             }
             command.Reply = _oldStore.Refusal();
+            _commands.AddTicket(command.Reply, command.Request!, command.Caller!);
             return null;
         }
         ControlRequest request = command.Request!;

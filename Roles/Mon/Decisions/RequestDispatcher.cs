@@ -134,7 +134,7 @@ internal sealed class RequestDispatcher
         // This refusal is not remembered, so it gets no ticket.
         if (Access.Find(caller, out ClientInfo? rights) is { } stranger) { return stranger; }
         MonVerdict verdict = await DecideOnceAsync(request, caller, rights, client, new(nowNanos, wallMillis));
-        if (UsesTicket(request)) { verdict.Reply.Ticket = _facts.Answers.IssueTicket(); }
+        if (_facts.UsesTicket(request)) { verdict.Reply.Ticket = _facts.Answers.IssueTicket(); }
         return verdict;
     }
 
@@ -146,9 +146,14 @@ internal sealed class RequestDispatcher
         _facts.Answers.Note(client, request, NameOf(caller), reply, isDone: true);
     }
 
-    /// <summary>While a monitor of the previous release may lead, nothing can be promised about late attempts.
-    /// </summary>
-    private bool UsesTicket(ControlRequest request) => request.Ticket is not null && _facts.Map.Cluster!.HasOwnLevel;
+    /// <summary>Makes the refusal of a stale store final, unless the command was done before. Such a store decides
+    /// nothing, and its recovery voids all tickets.</summary>
+    public void AddTicket(ControlReply refusal, ControlRequest request, Caller caller)
+    {
+        if (!_facts.UsesTicket(request) || !UuidBytes.TryRead(request.ClientInstance, out Guid client)) { return; }
+        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out _)) { return; }
+        refusal.Ticket = _facts.Answers.IssueTicket();
+    }
 
     /// <summary>Decides a command, unless another of its attempts has been answered, or may have been.</summary>
     private async ReactorTask<MonVerdict> DecideOnceAsync(ControlRequest request, Caller caller, ClientInfo? rights,
@@ -161,9 +166,9 @@ internal sealed class RequestDispatcher
             _facts.Answers.Note(client, request, key, stored, isDone: true);
             return AnswerAgain(stored, request, caller, rights);
         }
-        if (UsesTicket(request) && !_facts.Answers.Admits(request.Ticket))
+        if (_facts.UsesTicket(request) && !_facts.Answers.Admits(request.Ticket))
         {
-            return Refuse(ControlStatus.StatusExpired, "the attempt has expired");
+            return Refuse(ControlStatus.StatusExpired, RecentAnswers.ExpiredText);
         }
         // An answer that was too large to keep is made again, but its command may change nothing any more.
         ControlReply? answer = _facts.Answers.Find(client, request, key, out bool isFinal);

@@ -95,6 +95,11 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <inheritdoc cref="OsdReports.SinceNanos"/>
     public long SinceNanos => OsdReports.SinceNanos;
 
+    /// <summary>True if a request's ticket counts. While a monitor of the previous release may lead, nothing can be
+    /// promised about late attempts.</summary>
+    public bool UsesTicket(ControlRequest request) =>
+        request.Ticket is not null && Map.Cluster is { HasOwnLevel: true };
+
     /// <summary>True if an OSD of the map has ever run, so that the cluster may have data.</summary>
     public bool HasBootedOsds => Map.Osds.Exists(static osd => osd.Boots > 0);
 

@@ -15,6 +15,8 @@ namespace Fastblock.Roles.Mon.State;
 /// </summary>
 internal sealed class RecentAnswers
 {
+    public const string ExpiredText = "the attempt has expired";
+
     /// <summary>Largest answer that is kept. Larger ones are lists, or refusals whose text is then dropped.</summary>
     private const int MaxBytes = 1024;
 

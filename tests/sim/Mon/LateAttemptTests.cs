@@ -78,6 +78,7 @@ public sealed class LateAttemptTests
     /// <returns>A function that waits for the answer.</returns>
     private static Func<ControlReply> BeginDelayed(MonWorld world, MonNode leader, (SimSeat Seat, MonClient) asker)
     {
+        world.Sim.Network.Faults.DeadPeerNanos = 2 * DelayNanos;
         SimHost from = asker.Seat.Process.Host;
         world.Sim.Network.SlowDown(from, leader.Host, DelayNanos);
         List<ControlReply> replies = world.Begin(Removal(), asker: asker);
