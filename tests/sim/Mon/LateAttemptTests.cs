@@ -14,7 +14,6 @@ namespace Fastblock.Tests.Sim.Mon;
 public sealed class LateAttemptTests
 {
     private const long Second = Units.NanosPerSecond;
-    private const long DelayNanos = 40 * Second;
 
     [Theory]
     [InlineData(false)]
@@ -51,44 +50,37 @@ public sealed class LateAttemptTests
         MonNode first = world.Leader!;
         // It watches a follower, because a monitor without a leader would close that connection.
         MonNode follower = world.Mons.Find(mon => mon != first)!;
-        (SimSeat, MonClient) asker = world.NewClient("asker", keys: null, mons: [follower]);
+        (SimSeat Seat, MonClient) asker = world.NewClient("asker", keys: null, mons: [follower]);
         Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
-        Func<ControlReply> retry = BeginDelayed(world, first, asker);
-        Assert.Equal(ControlStatus.StatusNotFound, retry().Status);
+        SimHost host = asker.Seat.Process.Host;
+        world.Sim.Network.Faults.DeadPeerNanos = 1000 * Second;
+        world.Sim.Network.CutBoth(host, first.Host);
+        // The follower passes the retry on.
+        Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
         if (hasElection) { ElectAgain(world, first); }
         _ = MonKeysTests.NewKey(world, "guest", (ulong)AuthRight.SeeStatus);
-        world.Sim.RunFor(DelayNanos);
+        // Only the first attempt gets through, or a reset could overtake it.
+        world.Sim.Network.Heal(host, first.Host);
+        world.Sim.Network.Cut(first.Host, host);
+        world.Sim.RunFor(Second);
         Assert.True(first.Server!.Store.Map.Clients.TryGet("guest", out _), "the refused command has taken effect");
     }
 
     private static void RunUnknownKey()
     {
         using MonWorld world = MonKeysTests.Make(1, mons: 1);
-        (SimSeat, MonClient) asker = MonKeysTests.NewClient(world, "leaving", (ulong)AuthRight.Admin);
+        (SimSeat Seat, MonClient) asker = MonKeysTests.NewClient(world, "leaving", (ulong)AuthRight.Admin);
         _ = MonKeysTests.NewKey(world, "staying", (ulong)AuthRight.Admin);
         Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
-        Func<ControlReply> retry = BeginDelayed(world, world.Leader!, asker);
-        Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { AuthRemove = new() { Name = "leaving" } }).Status);
-        Assert.Equal(ControlStatus.StatusTimeout, retry().Status);
-        Assert.Contains("an earlier attempt may take effect", retry().Text, StringComparison.Ordinal);
-        Assert.Equal(ControlStatus.StatusPermission, world.Ask(Removal(), asker: asker).Status);
-    }
-
-    /// <summary>Begins a removal whose first attempt stays in the network.</summary>
-    /// <returns>A function that waits for the answer.</returns>
-    private static Func<ControlReply> BeginDelayed(MonWorld world, MonNode leader, (SimSeat Seat, MonClient) asker)
-    {
-        world.Sim.Network.Faults.DeadPeerNanos = 2 * DelayNanos;
-        SimHost from = asker.Seat.Process.Host;
-        world.Sim.Network.SlowDown(from, leader.Host, DelayNanos);
+        world.Sim.Network.SlowDown(asker.Seat.Process.Host, world.Leader!.Host, 40 * Second);
         List<ControlReply> replies = world.Begin(Removal(), asker: asker);
         world.Sim.RunFor(Units.NanosPerMilli);
-        world.Sim.Network.SlowDown(from, leader.Host, 0);
-        return () =>
-        {
-            world.Require(() => replies.Count > 0, "the answer to the retry");
-            return replies[0];
-        };
+        world.Sim.Network.HealAll();
+        Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { AuthRemove = new() { Name = "leaving" } }).Status);
+        world.Require(() => replies.Count > 0, "the answer to the retry");
+        Assert.Equal(ControlStatus.StatusTimeout, replies[0].Status);
+        Assert.Contains("an earlier attempt may take effect", replies[0].Text, StringComparison.Ordinal);
+        Assert.Equal(ControlStatus.StatusPermission, world.Ask(Removal(), asker: asker).Status);
     }
 
     /// <summary>Makes a monitor lose the lead and win it again, while its connections with clients last.</summary>

@@ -61,6 +61,7 @@ public sealed class MonFabricsTests
         world.StartAll();
         _ = world.BootOsd();
         world.NewPool(pgs: 4);
+        world.KeepOsdReporting();
         ulong image = world.Ask(new ControlRequest
         {
             ImageCreate = new ImageCreateRequest { Pool = "vol", Name = "demo", SizeBytes = Units.MiB },

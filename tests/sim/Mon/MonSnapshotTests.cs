@@ -42,6 +42,7 @@ public sealed class MonSnapshotTests
         for (ulong seed = 1; seed <= 3; seed++)
         {
             using MonWorld world = Start(seed, new MonOptions().TickNanos);
+            world.KeepOsdReporting();
             MonNode first = world.Leader!;
             ControlRequest request = SnapFixture.Create("s", 1, 2);
             List<ControlReply> replies = world.Begin(request);
@@ -78,6 +79,7 @@ public sealed class MonSnapshotTests
     public void The_job_of_a_plan_goes_on_under_another_leader()
     {
         using MonWorld world = Start(seed: 3, new MonOptions().TickNanos);
+        world.KeepOsdReporting();
         ulong repo = world.Ask(SeriesFixture.NewRepo("vault")).Revision;
         PlanRecord plan = new() { Repo = repo, Image = 1, Rules = SeriesFixture.Rules() };
         Assert.Equal("", world.Ask(new() { PlanChange = new() { Plan = plan } }).Text);
@@ -102,19 +104,9 @@ public sealed class MonSnapshotTests
         MonWorld world = new(seed, mons: 3);
         world.Options = world.Options with { TickNanos = tickNanos };
         world.StartAll();
-        OsdInfo osd = world.BootOsd();
+        _ = world.BootOsd();
         world.NewPool(pgs: 4);
-        _ = world.Ask(new()
-        {
-            OsdHeartbeat = new()
-            {
-                DeviceUuid = UuidBytes.ToBytes(osd.Device),
-                Boots = osd.Boots,
-                Full = true,
-                WritesOnce = true,
-                Features = (ulong)AnnouncedFeatures.OfOsd,
-            },
-        });
+        _ = world.Ask(world.Heartbeat());
         for (ulong id = 1; id <= 2; id++)
         {
             _ = world.Ask(new() { ImageCreate = new() { Pool = "vol", Name = $"i{id}", SizeBytes = Units.MiB } });

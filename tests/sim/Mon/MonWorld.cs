@@ -140,6 +140,35 @@ internal sealed class MonWorld : IDisposable
         return Client.Map.Osds[0];
     }
 
+    /// <summary>Returns a heartbeat of the first OSD.</summary>
+    public ControlRequest Heartbeat() => new()
+    {
+        OsdHeartbeat = new()
+        {
+            DeviceUuid = UuidBytes.ToBytes(Client.Map.Osds[0].Device),
+            Boots = Client.Map.Osds[0].Boots,
+            Full = true,
+            WritesOnce = true,
+            Features = (ulong)AnnouncedFeatures.OfOsd,
+        },
+    };
+
+    /// <summary>Has the first OSD report for good. Monitors that miss a member serve only while one does.</summary>
+    public void KeepOsdReporting()
+    {
+        (SimSeat seat, MonClient client) = NewClient("osd", keys: null, attemptMillis: 500);
+        seat.Do(() => ReportAsync().Start());
+
+        async ReactorTask ReportAsync()
+        {
+            while (true)
+            {
+                _ = await client.RequestAsync(Heartbeat(), Units.NanosPerSecond);
+                await seat.Reactor.Delay(200 * Units.NanosPerMilli);
+            }
+        }
+    }
+
     /// <summary>A pool of single replicas.</summary>
     public void NewPool(int pgs)
     {
