@@ -265,6 +265,12 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         kept.ForEach(newest.Keep);
         MonRecoverResult result = await newest.CompareAsync(_store.Map);
+        if (!Authority.FormerOf(_store).IsNone) // its administrators stay
+        {
+            string[] gone = [.. result.Gone.Where(line => !line.StartsWith("ADMINISTRATOR", StringComparison.Ordinal))];
+            result.Gone.Clear();
+            result.Gone.AddRange(gone);
+        }
         result.KeepsOsds = true;
         result.LostKeys.AddRange(newest.WithoutKeys(_store, onlyLocked: false));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,

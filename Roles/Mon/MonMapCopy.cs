@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Snapshots;
+using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -173,11 +174,13 @@ internal sealed class MonMapCopy(uint? osd)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             records.Add((key, key == MapKeys.Cluster ? ClusterFor(store.Map.Cluster!).ToBytes() : value));
         }
+        // The administrator that 'mon mkfs --replaces' has made runs this recovery, and only it trusts these monitors.
+        bool replacesClients = NeedsKeys && Authority.FormerOf(store).IsNone;
         foreach ((string key, StoreValue _) in store.Values)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             bool isOfMap = key.StartsWith(MapKeys.Prefix, StringComparison.Ordinal)
-                || (NeedsKeys && MapKeys.TryParseClient(key, out _)) || MapKeys.IsSnap(key);
+                || (replacesClients && MapKeys.TryParseClient(key, out _)) || MapKeys.IsSnap(key);
             if (isOfMap && key != MapKeys.Eras
                 && !_records.ContainsKey(key) && !(IsOfFabrics(key) && !HasFabrics))
             {

@@ -313,7 +313,7 @@ class Years:
         recover = f"{manual('recover', 'mon recover --force --key')} {rescue}"
         until("the OSDs to come", lambda: heir.run(recover)[0] == 0)
         os.remove(self.desk.path("admin.key"))
-        heir.ok(f"auth recover --out {self.desk.path('admin.key')}")
+        os.rename(rescue, self.desk.path("admin.key"))
         self.refresh(heir)
         for host in self.hosts[4:]:
             self.join(host, token=f"token --replace {host.name}")

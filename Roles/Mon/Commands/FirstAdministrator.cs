@@ -19,8 +19,6 @@ namespace Fastblock.Roles.Mon.Commands;
 /// <param name="KeyFileText">Goes into the administrator's key file.</param>
 internal sealed record FirstAdministrator(FoundingKeys Founding, string KeyFileText)
 {
-    public const string Name = "admin";
-
     /// <param name="formerAuthority">That of the lost monitors which this one replaces; none for a new cluster.</param>
     public static FirstAdministrator Make(Guid cluster, IReadOnlyList<NetAddress> mons, PublicKey formerAuthority)
     {
@@ -37,21 +35,23 @@ internal sealed record FirstAdministrator(FoundingKeys Founding, string KeyFileT
         }
         SigningKey authority = SigningKey.Create(KernelSecrets.Instance);
         SigningKey admin = SigningKey.Create(KernelSecrets.Instance);
+        // The recovered map may have a client of any usual name.
+        string name = formerAuthority.IsNone ? "admin" : $"rescue-{admin.Public}";
         FoundingKeys founding = new()
         {
             AuthoritySecret = ByteString.CopyFrom(authority.Secret),
-            AdminName = Name,
+            AdminName = name,
             AdminKey = KeyBytes.Of(admin.Public),
             FormerAuthority = KeyBytes.Of(formerAuthority),
         };
         KeyFile file = new()
         {
-            Name = Name,
+            Name = name,
             Cluster = cluster,
             Authority = authority.Public,
             Mons = [.. mons.Select(mon => mon.ToString())],
             Secret = admin.Secret.ToArray(),
-            Certificate = ClientKeys.CertificateOf(admin, Name).Der,
+            Certificate = ClientKeys.CertificateOf(admin, name).Der,
         };
         return new FirstAdministrator(founding, KeyText.ToPem(file));
     }

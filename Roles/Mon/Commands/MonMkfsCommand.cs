@@ -157,7 +157,7 @@ internal static class MonMkfsCommand
             File.Delete(keyPath);
             throw;
         }
-        Print(path, what, json, keyPath);
+        Print(path, what with { Founding = admin.Founding }, json, keyPath);
     }
 
     /// <summary>Finds the id of this monitor in the list. Several monitors are made with the same list, each on its own
@@ -276,7 +276,7 @@ internal static class MonMkfsCommand
         {
             output.WriteLine($"mon.{what.Id.Value} of cluster {what.Cluster} on {path}, at {what.Address}");
             if (keyPath is null) { return; }
-            output.WriteLine($"{keyPath} written (mode 0600): the key of {FirstAdministrator.Name}, who may do "
+            output.WriteLine($"{keyPath} written (mode 0600): the key of {what.Founding!.AdminName}, who may do "
                 + "everything. Keep a copy in a safe place.");
         });
 }
