@@ -135,6 +135,13 @@ internal enum SabotageKind
     /// <summary>Monitors remember the outcome of every command for ever.</summary>
     OutcomesKept,
 
+    /// <summary>The leading monitor decides an attempt although it may have forgotten the answer to its retry.
+    /// </summary>
+    ExpiredAttemptRuns,
+
+    /// <summary>A client reports a refusal although an earlier attempt of the command may still take effect.</summary>
+    OpenAttemptForgotten,
+
     /// <summary>The monitors accept the steps of a backup job that has lost its turn.</summary>
     LateJobAccepted,
 
@@ -172,6 +179,9 @@ internal enum SabotageKind
 
     /// <summary>Monitors continue from a store that is older than the cluster's own knowledge.</summary>
     OldStoreServes,
+
+    /// <summary>Monitors that miss a member serve clients although no OSD reports to them.</summary>
+    SecondMapServes,
 
     /// <summary>The next owner of an image gets the next number, which an older store has given out before.</summary>
     GenerationsRepeat,

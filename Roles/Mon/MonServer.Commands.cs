@@ -145,6 +145,11 @@ internal sealed partial class MonServer
             case ControlRequest.CommandOneofCase.OsdBoot:
                 _recovery.NoteRefused(request);
                 break;
+            // A final refusal needs the queue, which confirms the leadership.
+            case not ControlRequest.CommandOneofCase.None
+                when _facts.UsesTicket(request) && !_queue.IsFull(_facts.PartOf(caller.Name)):
+                Enqueue(DecideAsync, session, id, request, caller);
+                return;
             default:
                 break;
         }
@@ -167,20 +172,23 @@ internal sealed partial class MonServer
 
     private async ReactorTask<MonChanges?> DecideAsync(PendingCommand command)
     {
-        if (IsStoreOld) // that was noticed while the command waited
+        if (IsStoreOld) // that may have been noticed while the command waited
         {
             if (command.Request is { Status: not null } or { Overview: not null } or { Health: not null })
             {
                 return await DecideOldStatusAsync(command);
             }
             command.Reply = _oldStore.Refusal();
+            _commands.AddTicket(command.Reply, command.Request!, command.Caller!);
             return null;
         }
         ControlRequest request = command.Request!;
         if (RequestRules.Of(request.CommandCase).ListsPeers) { UpdatePeersSeen(command.Session); }
         MonVerdict verdict = await EvaluateAsync(command);
         command.Reply = verdict.Reply;
+        command.OnCommitted = NoteDone;
         if (verdict.Awaits is { } job) { _snapshots.Park(command, job); }
+        else if (verdict.Reply.Status is ControlStatus.StatusExpired) { return null; }
         else if (verdict.Reply.Status is not ControlStatus.StatusOk) { Counters.Refusals++; }
         else if (request.MonBackup is { Revision: 0 })
         {
@@ -188,6 +196,9 @@ internal sealed partial class MonServer
         }
         return verdict.Changes;
     }
+
+    private void NoteDone(PendingCommand command) =>
+        _commands.NoteDone(command.Request!, command.Caller!, command.Reply!);
 
     /// <summary>Answers with the status from an old store, and with the only health problem that matters.</summary>
     private async ReactorTask<MonChanges?> DecideOldStatusAsync(PendingCommand command)

@@ -68,6 +68,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     public void BeginEra()
     {
         ulong id = reactor.Prng.Next() | 1;
+        facts.Answers.Reset(id);
         queue.EnqueueFirst(() =>
         {
             MonChanges changes = new(_store);
@@ -127,6 +128,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     {
         changes.Delete(StoreKeys.Behind);
         if (_store.TryGet(StoreKeys.Restored, out _)) { changes.Delete(StoreKeys.Restored); }
+        if (!Authority.FormerOf(_store).IsNone) { changes.Delete(StoreKeys.FormerAuthority); }
         _newestNamed = 0;
     }
 
@@ -167,6 +169,5 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     /// has shown that it knows no newer map, if there are any OSDs.</summary>
     private bool MustHearAnOsd(ControlRequest request) =>
         RequestRules.Of(request.CommandCase).TakesId && !facts.OsdReports.HasAny
-            && reactor.NowNanos - leadership.ReadyNanos < FirstReportTimeoutNanos
-            && _store.Map.Osds.Exists(static osd => osd.Boots > 0);
+            && reactor.NowNanos - leadership.ReadyNanos < FirstReportTimeoutNanos && facts.HasBootedOsds;
 }

@@ -50,6 +50,7 @@ internal sealed class RequestDispatcher
     private readonly TenantCommands _tenants;
     private readonly TenantGuard _guard;
     private readonly StandbyGuard _standbys;
+    private readonly SplitGuard _split;
     private readonly SnapshotCommands _snapshots;
     private readonly LabelCommands _labels;
     private readonly GroupCommands _groups;
@@ -93,6 +94,7 @@ internal sealed class RequestDispatcher
         _tenants = new TenantCommands(facts);
         _guard = new TenantGuard(facts);
         _standbys = new StandbyGuard(facts);
+        _split = new SplitGuard(facts);
         Removal = new ImageRemoval(facts, _images);
         _snapshots = new SnapshotCommands(facts, upkeep.Rounds);
         _labels = new LabelCommands(facts);
@@ -129,36 +131,69 @@ internal sealed class RequestDispatcher
         {
             return Refuse(ControlStatus.StatusInvalid, "client_instance is not a uuid");
         }
+        // This refusal is not remembered, so it gets no ticket.
         if (Access.Find(caller, out ClientInfo? rights) is { } stranger) { return stranger; }
-        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out byte[] earlier)
-            && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply reply))
+        MonVerdict verdict = await DecideOnceAsync(request, caller, rights, client, new(nowNanos, wallMillis));
+        if (_facts.UsesTicket(request)) { verdict.Reply.Ticket = _facts.Answers.IssueTicket(); }
+        return verdict;
+    }
+
+    /// <summary>Notes that the changes of a command are committed. The store may drop its outcome before the tickets of
+    /// its attempts expire.</summary>
+    public void NoteDone(ControlRequest request, Caller caller, ControlReply reply)
+    {
+        _ = UuidBytes.TryRead(request.ClientInstance, out Guid client);
+        _facts.Answers.Note(client, request, NameOf(caller), reply, isDone: true);
+    }
+
+    /// <summary>Makes the refusal of a stale store final, unless the command was done before. Such a store decides
+    /// nothing, and its recovery voids all tickets.</summary>
+    public void AddTicket(ControlReply refusal, ControlRequest request, Caller caller)
+    {
+        if (!_facts.UsesTicket(request) || !UuidBytes.TryRead(request.ClientInstance, out Guid client)) { return; }
+        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, NameOf(caller), out _)) { return; }
+        refusal.Ticket = _facts.Answers.IssueTicket();
+    }
+
+    /// <summary>Decides a command, unless another of its attempts has been answered, or may have been.</summary>
+    private async ReactorTask<MonVerdict> DecideOnceAsync(ControlRequest request, Caller caller, ClientInfo? rights,
+        Guid client, LeaderTime now)
+    {
+        string key = NameOf(caller);
+        if (_facts.Store.TryGetOutcome(client, request.ClientSequence, key, out byte[] earlier)
+            && ProtoReader.TryParse(ControlReply.Parser, earlier, out ControlReply stored))
         {
-            return AnswerAgain(reply, request, caller, rights);
+            _facts.Answers.Note(client, request, key, stored, isDone: true);
+            return AnswerAgain(stored, request, caller, rights);
         }
-        // A command that has succeeded is decided again, so that a read gets a current answer.
-        ControlReply? answer = _facts.Answers.Find(client, request, NameOf(caller));
-        MonVerdict verdict = answer is { Status: not ControlStatus.StatusOk } ? Answer(answer)
-            : await DecideAsync(request, caller, rights, nowNanos, wallMillis);
+        if (_facts.UsesTicket(request) && !_facts.Answers.Admits(request.Ticket))
+        {
+            return Refuse(ControlStatus.StatusExpired, RecentAnswers.ExpiredText);
+        }
+        // An answer that was too large to keep is made again, but its command may change nothing any more.
+        ControlReply? answer = _facts.Answers.Find(client, request, key, out bool isFinal);
+        MonVerdict verdict = isFinal ? AnswerAgain(answer!, request, caller, rights)
+            : await DecideAsync(request, caller, rights, now.Nanos, now.WallMillis);
         if (verdict.Changes is { IsEmpty: false } changes)
         {
-            if (answer is not null) { verdict = AnswerAgain(answer, request, caller, rights); }
-            // These requests would push all other outcomes out, and may be repeated without one.
-            else if (client == Guid.Empty || request is not { WorkPoll: null, JobStep: null, PairPermit: null })
+            if (answer is null)
             {
+                // These requests would push all other outcomes out, and may be repeated without one.
+                if (client != Guid.Empty && request is { WorkPoll: null, JobStep: null, PairPermit: null })
+                {
+                    ulong kept = _facts.CountKeptOutcomes();
+                    changes.RememberOutcome(client, request.ClientSequence, key, verdict.Reply, kept);
+                }
                 return verdict;
             }
-            else { return Remember(changes, verdict.Reply); }
+            verdict = AnswerAgain(answer, request, caller, rights);
         }
-        // A key that may only read must not be able to make the monitors write, or to push outcomes out.
-        return _facts.Answers.Note(client, request, NameOf(caller), verdict.Reply) is { } kept
-            && request.HasOpenAttempt && rights is null or { MayChange: true }
-            ? Remember(new MonChanges(_facts.Store) { IsOnlyOutcome = true }, kept) : verdict;
-
-        MonVerdict Remember(MonChanges into, ControlReply outcome)
+        else if (verdict.Awaits is null && _snapshots.AwaitRunning(request, key) is { } running)
         {
-            into.RememberOutcome(client, request.ClientSequence, NameOf(caller), outcome, _facts.CountKeptOutcomes());
-            return verdict with { Changes = into };
+            return running;
         }
+        _facts.Answers.Note(client, request, key, verdict.Reply, isDone: false);
+        return verdict;
     }
 
     /// <summary>Repeats an earlier answer. A reservation's record may have been left out of it.</summary>
@@ -180,7 +215,7 @@ internal sealed class RequestDispatcher
         {
             return old;
         }
-        if (RequestChecks.WhyNotThisSide(_facts, request, caller, nowNanos) is { } split) { return split; }
+        if (_split.WhyNot(request, caller, rights, nowNanos) is { } split) { return split; }
         if (_standbys.WhyNot(request, rights, nowNanos) is { } mirrored) { return mirrored; }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
         return _guard.WhyNot(verdict.Changes, rights) ?? verdict;

@@ -82,7 +82,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>Revision and time at which this leadership began.</summary>
     public (ulong Revision, long Nanos) Began { get; private set; }
 
-    public RecentAnswers Answers => field ??= new RecentAnswers(PartOf);
+    public RecentAnswers Answers { get; } = new();
     public PeersSeen PeersSeen { get; } = new();
     public ServersSeen Servers => field ??= new ServersSeen(PartOf);
 
@@ -94,6 +94,14 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 
     /// <inheritdoc cref="OsdReports.SinceNanos"/>
     public long SinceNanos => OsdReports.SinceNanos;
+
+    /// <summary>True if a request's ticket counts. While a monitor of the previous release may lead, nothing can be
+    /// promised about late attempts.</summary>
+    public bool UsesTicket(ControlRequest request) =>
+        request.Ticket is not null && Map.Cluster is { HasOwnLevel: true };
+
+    /// <summary>True if an OSD of the map has ever run, so that the cluster may have data.</summary>
+    public bool HasBootedOsds => Map.Osds.Exists(static osd => osd.Boots > 0);
 
     /// <summary>Returns the part of the common tables against which a key counts.</summary>
     public TenantPart PartOf(string keyName) =>
@@ -120,7 +128,7 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
         Servers.Reset();
         Workers.Reset();
         JobPauses.Reset();
-        Answers.Reset();
+        Answers.Reset(era: 0);
         Locks.Reset(nowNanos);
         Began = (Store.Revision, nowNanos);
     }
