@@ -275,6 +275,9 @@ internal enum SabotageKind
     /// <summary>Replicas take part before any witness has confirmed the device.</summary>
     VotesBeforeAsking,
 
+    /// <summary>Without monitors, OSDs that have all restarted confirm each other.</summary>
+    CopiesConfirmCopies,
+
     /// <summary>A shard tells positions that are not durable yet.</summary>
     PositionToldEarly,
 

@@ -87,7 +87,7 @@ public sealed class KillTests(ITestOutputHelper output)
     }
 
     [Needs("fio")]
-    public void Without_any_monitor_OSDs_restart_and_elect_their_leaders()
+    public void Without_any_monitor_OSDs_restart_in_turn_and_elect_their_leaders()
     {
         using VstartCluster cluster = NewCluster();
         using LoadRig rig = new(cluster, Image, PerSecond);
@@ -98,8 +98,8 @@ public sealed class KillTests(ITestOutputHelper output)
             cluster.KillHard(server).Restart();
             rig.LetRun(seconds: 2);
         }
+        // OSDs that have all restarted wait for the monitor.
         foreach (Faults.Dead osd in cluster.KillHard("osd.0", "osd.1", "osd.2")) { osd.Restart(); }
-        rig.LetRun(seconds: 2);
         mon.Restart();
         rig.End(output, StallMaxMillis);
     }

@@ -74,6 +74,10 @@ internal sealed class CopyWatch : ILinkGate
         pg.Group is ({ Members.Voters.Length: > 1 } or { Pair: not null }) and { } group
         && (group.IsLeader || !group.LeaderHint.IsNone));
 
+    /// <summary>True once the monitors have confirmed this run, or confirmed peers have confirmed all its replicas.
+    /// Until then the shard's words may be as old as the peers' devices, and passing them proves nothing.</summary>
+    public bool IsConfirmed { get; private set; }
+
     /// <summary>True if the monitors are of a version that knows no old copies, and so gives none up.</summary>
     public bool AreMonitorsOld { get; set; }
 
@@ -97,6 +101,7 @@ internal sealed class CopyWatch : ILinkGate
     /// <summary>Called when the monitors have answered, and their word has passed.</summary>
     public void OnConfirmed()
     {
+        IsConfirmed = true;
         _confirmedAt = _shard.Reactor.NowNanos;
         _patientUntil ??= (Sabotage.Is(SabotageKind.PatienceFromStart) ? _startedAt : _confirmedAt) + PatienceNanos;
         Release();
@@ -175,7 +180,7 @@ internal sealed class CopyWatch : ILinkGate
         _hasComplained = true;
         _log.Warn(
             $"{_held.Count} replicas wait for the monitors, or for all other OSDs of their PGs: only these can tell "
-                + $"that the device is no old copy");
+                + $"that the device is no old copy, and OSDs that have restarted wait for the monitors, too");
     }
 
     public void OnConnected(PeerShard peer)
@@ -183,7 +188,8 @@ internal sealed class CopyWatch : ILinkGate
         PeerLink link = Host.Link(peer);
         if (!_peers.TryGetValue(peer, out Peer? state)) { _peers.Add(peer, state = new Peer(link)); }
         (state.Word, state.Verdict, state.Judged) = (null, WordVerdict.None, WordVerdict.None);
-        // An older version remembers no position, and so confirms every start.
+        state.IsConfirmed = false;
+        // An older version remembers no position, and so objects to no start.
         if ((link.Features & Host.Options.Features & HelloFeatures.Positions) is null or 0) { Open(state); }
         else { Send(state); }
     }
@@ -197,7 +203,12 @@ internal sealed class CopyWatch : ILinkGate
             state.HasNewLine |= _remembered.Of(peer) is { IsNone: false } before && frame.Own.Line > before.Line;
             _remembered.Remember(peer, frame.Own);
         }
-        if (state.Link.IsUp) { return true; }
+        state.IsConfirmed = frame.IsConfirmed;
+        if (state.Link.IsUp)
+        {
+            state.HasVouched |= frame.IsConfirmed;
+            return true;
+        }
         if (state.Word != frame.Word) { state.HeardAt = _shard.Reactor.NowNanos; }
         (state.Word, state.Judged) = (frame.Word, frame.Verdict);
         Answer(state);
@@ -299,7 +310,8 @@ internal sealed class CopyWatch : ILinkGate
 
     private void Tell(Peer peer)
     {
-        if (peer.Verdict is WordVerdict.Passed && peer.Told != Own.Now) { Send(peer); }
+        bool awaitsConfirmation = IsConfirmed && !peer.WasToldConfirmed && !peer.IsConfirmed;
+        if (peer.Verdict is WordVerdict.Passed && (peer.Told != Own.Now || awaitsConfirmation)) { Send(peer); }
     }
 
     private void Send(Peer peer)
@@ -308,13 +320,16 @@ internal sealed class CopyWatch : ILinkGate
         bool tells = peer.Verdict is WordVerdict.Passed;
         if (tells) { peer.Told = Own.Now; }
         Span<byte> body = stackalloc byte[PositionFrame.SizeBytes];
-        new PositionFrame(peer.Verdict, _remembered.Of(peer.Link.End), tells ? peer.Told : default).Write(body);
+        peer.WasToldConfirmed = IsConfirmed;
+        LogPosition word = _remembered.Of(peer.Link.End);
+        new PositionFrame(peer.Verdict, word, tells ? peer.Told : default, IsConfirmed).Write(body);
         peer.Link.SendPosition(body);
     }
 
     private void Open(Peer peer)
     {
         peer.HasConfirmed = true;
+        peer.HasVouched |= peer.IsConfirmed;
         _remembered.SetLeftBehind(peer.Link.End, false);
         peer.Link.Open();
         Release();
@@ -323,33 +338,44 @@ internal sealed class CopyWatch : ILinkGate
     private void Release()
     {
         if (_held.Count == 0) { return; }
+        bool hasReleased = false;
         _ = _held.RemoveAll(group =>
         {
             if (group.IsSuspended || Host.FindGroup(group.Id) != group) { return true; }
             if (!MayTakePart(group)) { return false; }
             group.BecomeDurable();
+            hasReleased = true;
             return true;
         });
+        IsConfirmed |= hasReleased && _held.Count == 0;
     }
 
     /// <summary>True if the monitors and all other voters have confirmed this shard. After a short time either is
-    /// enough, unless a voter that is connected has not agreed.</summary>
+    /// enough, unless a voter that is connected has not agreed. Without the monitors, each of those voters must be
+    /// confirmed itself, and there must be one: copies from one moment agree with each other.</summary>
     private bool MayTakePart(RaftGroup group)
     {
         if (Sabotage.Is(SabotageKind.VotesBeforeAsking)) { return true; }
         bool byVoters = group.Members != RaftMembers.Unknown;
+        int witnesses = 0;
+        int vouchers = 0;
         // The learner of a single voter may have become a voter since this copy was made.
         bool needsLearners = group.Members.Voters.Length == 1;
         foreach (NodeId id in group.Members.All)
         {
             if (id == _shard.Self || !(needsLearners || group.Members.IsVoter(id))) { continue; }
             Peer? peer = _peers.GetValueOrDefault(group.ShardOf(id));
+            witnesses++;
+            // A peer that was restored or emptied has forgotten its words.
+            if (peer is { HasVouched: true, HasNewLine: false }) { vouchers++; }
             if (peer is { HasConfirmed: true }) { continue; }
             if (peer is { Word: not null, Link.IsConnected: true }) { return false; }
             byVoters = false;
         }
         long now = _shard.Reactor.NowNanos;
-        return _patientUntil is { } until ? byVoters || now >= until : byVoters && now >= _startedAt + MonitorsNanos;
+        if (_patientUntil is { } until) { return byVoters || now >= until; }
+        bool isVouchedFor = (witnesses > 0 && vouchers == witnesses) || Sabotage.Is(SabotageKind.CopiesConfirmCopies);
+        return byVoters && isVouchedFor && now >= _startedAt + MonitorsNanos;
     }
 
     /// <summary>The exchange with one peer.</summary>
@@ -375,6 +401,15 @@ internal sealed class CopyWatch : ILinkGate
 
         /// <summary>True if the link has been open since the start.</summary>
         public bool HasConfirmed { get; set; }
+
+        /// <summary>The peer's <see cref="CopyWatch.IsConfirmed"/>, by its last frame on this connection.</summary>
+        public bool IsConfirmed { get; set; }
+
+        /// <summary>True if the link has been open since the start while the peer was confirmed itself.</summary>
+        public bool HasVouched { get; set; }
+
+        /// <summary>This shard's <see cref="CopyWatch.IsConfirmed"/> in the last frame to the peer.</summary>
+        public bool WasToldConfirmed { get; set; }
 
         /// <summary>True if this process has found that the peer's device was restored or emptied.</summary>
         public bool HasNewLine { get; set; }

@@ -7,10 +7,12 @@ namespace Fastblock.Roles.Osd.Restores;
 /// <param name="Verdict">The sender's judgement of the receiver's word.</param>
 /// <param name="Word">The receiver's position, as the sender remembers it.</param>
 /// <param name="Own">The sender's position; none unless the receiver's word has passed.</param>
-internal readonly record struct PositionFrame(WordVerdict Verdict, LogPosition Word, LogPosition Own)
+/// <param name="IsConfirmed">True if the sender knows that its device is no unnoticed copy.</param>
+internal readonly record struct PositionFrame(WordVerdict Verdict, LogPosition Word, LogPosition Own, bool IsConfirmed)
 {
     public const int SizeBytes = OwnAt + LogPosition.SizeBytes;
 
+    private const int ConfirmedAt = 1;
     private const int WordAt = 4;
     private const int OwnAt = WordAt + LogPosition.SizeBytes;
 
@@ -19,7 +21,8 @@ internal readonly record struct PositionFrame(WordVerdict Verdict, LogPosition W
     {
         bool isSound = body.Length >= SizeBytes && body[0] <= (byte)WordVerdict.Overruled;
         frame = isSound
-            ? new PositionFrame((WordVerdict)body[0], LogPosition.Read(body[WordAt..]), LogPosition.Read(body[OwnAt..]))
+            ? new PositionFrame((WordVerdict)body[0], LogPosition.Read(body[WordAt..]), LogPosition.Read(body[OwnAt..]),
+                body[ConfirmedAt] == 1)
             : default;
         return isSound;
     }
@@ -28,6 +31,7 @@ internal readonly record struct PositionFrame(WordVerdict Verdict, LogPosition W
     {
         body[..WordAt].Clear();
         body[0] = (byte)Verdict;
+        body[ConfirmedAt] = IsConfirmed ? (byte)1 : (byte)0;
         Word.Write(body[WordAt..]);
         Own.Write(body[OwnAt..]);
     }

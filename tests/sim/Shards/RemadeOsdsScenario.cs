@@ -10,7 +10,8 @@ using Fastblock.Tests.Sim.World;
 namespace Fastblock.Tests.Sim.Shards;
 
 /// <summary>Three OSDs are made again with another number of shards, one after the other, under load. After the first,
-/// all lose power and start without monitors. In the end all shards have their share of replicas and leaders.</summary>
+/// each loses power in turn and starts without monitors. In the end all shards have their share of replicas and
+/// leaders.</summary>
 internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to, uint firstPgs) : ClusterScenario(world,
     draw => draw.WithSmallEntries() with
     {
@@ -58,14 +59,18 @@ internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to, uint 
     {
         World.RunFor(2 * Units.NanosPerSecond);
         Mons[0].Host.Kill();
-        foreach (OsdNode osd in Osds) { osd.Host.CutPower(); }
-        foreach (OsdNode osd in Osds) { osd.Start(); }
-        Await("leaders without monitors", () => Osds.All(osd =>
-            osd.IsStarted && osd.Server!.Shards.Sum(shard => shard.Pgs.Count(IsLed)) == Pgs), Patience / 4, State);
+        foreach (OsdNode osd in Osds)
+        {
+            osd.Host.CutPower();
+            osd.Start();
+            Await("leaders without monitors", () => osd.IsStarted
+                && osd.Server!.Shards.Sum(shard => shard.Pgs.Count(IsLed)) == Pgs, Patience / 4, State);
+        }
         Mons[0].Start();
     }
 
-    private static bool IsLed(PgReplica pg) => pg.Group!.IsLeader || !pg.Group.LeaderHint.IsNone;
+    private static bool IsLed(PgReplica pg) =>
+        pg.Group!.TakesPart && (pg.Group.IsLeader || !pg.Group.LeaderHint.IsNone);
 
     private bool HasItsShare(OsdShard shard) => shard.Pgs.Count - (Pgs / to) is 0 or 1
         && shard.Pgs.Count(pg => pg.Group!.IsLeader) - (shard.Pgs.Count / 3) is 0 or 1;

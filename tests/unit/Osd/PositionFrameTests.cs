@@ -10,10 +10,11 @@ public sealed class PositionFrameTests
     [Fact]
     public void The_bytes_are_those_of_the_manual_and_others_are_refused()
     {
-        PositionFrame frame = new(WordVerdict.Passed, new LogPosition(2, 3, 4), new LogPosition(5, 6, 7));
+        PositionFrame frame =
+            new(WordVerdict.Passed, new LogPosition(2, 3, 4), new LogPosition(5, 6, 7), IsConfirmed: true);
         byte[] body = new byte[PositionFrame.SizeBytes];
         frame.Write(body);
-        Assert.Equal("01000000" + "02000000" + "0300000000000000" + "0400000000000000"
+        Assert.Equal("01010000" + "02000000" + "0300000000000000" + "0400000000000000"
             + "05000000" + "0600000000000000" + "0700000000000000", Convert.ToHexString(body));
         Assert.True(PositionFrame.TryRead([.. body, 9], out PositionFrame read));
         Assert.Equal(frame, read);

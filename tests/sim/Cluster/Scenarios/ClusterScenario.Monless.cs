@@ -57,13 +57,15 @@ internal partial class ClusterScenario
         if (!osd.Host.IsRunning) { osd.Start(); }
     }
 
-    /// <summary>Without monitors, a replica takes part after a start only if all other voters confirm it.</summary>
+    /// <summary>Without monitors, a replica takes part after a start only if it has other voters, and all of them
+    /// confirm it. They must be confirmed themselves.</summary>
     private bool HasAllWitnesses(OsdNode osd) => osd.Server!.Shards.All(shard => shard.Pgs.All(pg =>
-        pg.Group!.Members.All.ToArray().All(id => _osds.Exists(other => Holds(other, id, pg)))));
+        pg.Group!.Members.All.Length > 1
+        && pg.Group.Members.All.ToArray().All(id => _osds.Exists(other => Holds(other, id, pg)))));
 
     private static bool Holds(OsdNode osd, NodeId id, PgReplica pg) => osd.IsStarted && osd.Id == id.Value
         && osd.Device == pg.Group!.Members.InstanceOf(id)
-        && osd.Server!.Shards.Any(shard => shard.TryGetPg(pg.Id, out _));
+        && osd.Server!.Shards.Any(shard => shard.TryGetPg(pg.Id, out _) && shard.Copies.IsConfirmed);
 
     private bool HasWriter(SimImage image) =>
         _clients.Exists(client => client.WritesTo(image) && client.Work is { IsFenced: false });
