@@ -751,6 +751,9 @@ internal enum SabotageKind
     /// <summary>A working group is deleted because a recovered map has its PG on other OSDs.</summary>
     RivalGroupDeleted,
 
+    /// <summary>A PG with one copy waits for an OSD that is down, although another one could take its data.</summary>
+    SingleCopyHeldBack,
+
     /// <summary>A replica without its records is deleted although its PG lists it as diverged or restored.</summary>
     ListedRemainsDeleted,
 

@@ -111,6 +111,7 @@ internal static class PoolSetCommand
                     json.WriteString("name", request.Name);
                     json.WriteBoolean("done", !request.CheckOnly);
                     json.WriteNumber("copy_bytes", result.CopyBytes);
+                    CommandOutput.WriteStrings(json, "waits_for", result.WaitsFor);
                     json.WriteEndObject();
                 }, output => WriteText(output, request, result));
                 return ExitCode.Ok;
@@ -131,10 +132,12 @@ internal static class PoolSetCommand
     private static void WriteText(TextWriter output, PoolSetRequest request, PoolSetResult result)
     {
         string bytes = SizeText.Format(result.CopyBytes), set = $"pool '{request.Name}' is set";
+        string copy = result.WaitsFor.Count == 0 ? "will be copied" : "are to be copied";
         output.WriteLine(request.CheckOnly ? $"{bytes} would be copied; nothing was changed"
-            : Moves(request) ? $"{set}; {bytes} will be copied, as 'fastblock status' shows"
+            : Moves(request) ? $"{set}; {bytes} {copy}, as 'fastblock status' shows"
             : request.Pgs > 0 ? $"{set} to {request.Pgs} PGs; 'fastblock pool ls' shows how many it has"
             : request.AutoPgs ? $"{set} to get PGs as it needs them" : set);
+        foreach (string wait in result.WaitsFor) { output.WriteLine($"some replicas wait for {wait}"); }
         if (request.Bands) { output.WriteLine("clients before 0.4.0 do not find images that have a band"); }
         if (result.Hides)
         {

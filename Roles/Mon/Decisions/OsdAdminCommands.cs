@@ -23,7 +23,7 @@ internal sealed class OsdAdminCommands(MonFacts facts, OsdStates states)
         {
             if (!Map.TryGetOsd(new OsdId(id), out OsdInfo? osd)) { return NoSuchOsd(id); }
             OsdInfo marked = osd with { In = request.In, AutoOut = false };
-            if (request.In && states.IsToBePutOut(marked, nowNanos, inCount: int.MaxValue, known: 1))
+            if (request.In && states.IsOverdue(marked, nowNanos))
             {
                 marked = osd with { In = false, AutoOut = true };
                 text =

@@ -34,7 +34,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         };
         if (await PgCountChange.WhyNotAsync(facts, old, request, now.Nanos) is { } wrong) { return wrong; }
         if (request.Bands && RequestChecks.WhyNoBands(facts) is { } early) { return early; }
-        if (pool == old) { return Finish(request, old, pool, copyBytes: 0); }
+        if (pool == old) { return Finish(request, old, pool, new PoolSetResult()); }
         if (PoolCommands.WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (!request.AllowLessSafety && LessSafety(old, pool) is { } loss)
         {
@@ -58,22 +58,26 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         {
             return Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet");
         }
-        (long bytes, OsdId? cramped) = await WeighAsync(pool);
+        PoolPlan plan = await goals.PlanPoolAsync(pool);
+        (long bytes, OsdId? cramped) = await WeighAsync(pool, plan);
         if (cramped is { } osd)
         {
             return Refuse(ControlStatus.StatusWrongState, $"{SizeText.Format(bytes)} would be copied, and "
                 + $"osd.{osd.Value} would be nearly full before: add OSDs, or remove images");
         }
         int least = old.GrowsFrom > 0 ? old.GrowsFrom : old.Replicas;
-        return Finish(request, old, pool with { GrowsFrom = least < pool.Replicas ? least : 0 }, bytes);
+        PoolSetResult result = new() { CopyBytes = bytes };
+        result.WaitsFor.AddRange(await ListWaitsAsync(pool, plan));
+        return Finish(request, old, pool with { GrowsFrom = least < pool.Replicas ? least : 0 }, result);
     }
 
-    private MonVerdict Finish(PoolSetRequest request, PoolInfo old, PoolInfo placed, long copyBytes)
+    private MonVerdict Finish(PoolSetRequest request, PoolInfo old, PoolInfo placed, PoolSetResult result)
     {
         PoolInfo pool = PgCountChange.Apply(placed, request);
         if (request.HasBands) { pool = pool with { HasBands = request.Bands }; }
         bool hides = pool.NeedsSplits != old.NeedsSplits;
-        ControlReply reply = new() { PoolSetResult = new PoolSetResult { CopyBytes = copyBytes, Hides = hides } };
+        result.Hides = hides;
+        ControlReply reply = new() { PoolSetResult = result };
         if (request.CheckOnly || pool == old) { return Answer(reply); }
         MonChanges changes = new(facts.Store);
         if (hides) { GrowthSwitch.TurnOn(Map.Cluster!, changes, pool); } else { changes.Put(pool); }
@@ -125,11 +129,33 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
     private static int Width(FailureDomain domain) =>
         domain is FailureDomain.Rack ? 2 : domain is FailureDomain.Host ? 1 : 0;
 
+    /// <summary>Lists what must happen before the plan is carried out in full.</summary>
+    private async ReactorTask<List<string>> ListWaitsAsync(PoolInfo pool, PoolPlan plan)
+    {
+        SortedSet<uint> down = [];
+        int moving = 0;
+        int leaderless = 0;
+        foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
+        {
+            if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
+            if (plan.MoveOf(pg.Id.Number) is not { } goal) { continue; }
+            moving++;
+            if (pg.Voters.Count(facts.IsUp) < pg.Majority) { leaderless++; }
+            down.UnionWith(goal.Where(member => !facts.IsUp(member)).Select(member => member.Osd.Value));
+        }
+        List<string> waits = [.. down.Select(id => $"osd.{id}, which is down: start it, or replace it")];
+        if (leaderless > 0) { waits.Add($"a majority of {leaderless} PGs: see 'fastblock health'"); }
+        if (moving > 0 && Map.Cluster!.Has(ClusterFlag.Norebalance))
+        {
+            waits.Add("'fastblock cluster unset norebalance'");
+        }
+        return waits;
+    }
+
     /// <summary>Tries the placement that the changed pool would get.</summary>
     /// <returns>The bytes to copy, and an OSD that lacks the room for its part.</returns>
-    private async ReactorTask<(long Bytes, OsdId? Cramped)> WeighAsync(PoolInfo pool)
+    private async ReactorTask<(long Bytes, OsdId? Cramped)> WeighAsync(PoolInfo pool, PoolPlan plan)
     {
-        PoolPlan plan = await goals.PlanPoolAsync(pool);
         CopyRoom room = await CopyRoom.CountAsync(facts);
         List<(PgInfo Pg, PgMember Member)> newcomers = [];
         foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))

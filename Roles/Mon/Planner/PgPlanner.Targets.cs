@@ -284,7 +284,7 @@ internal sealed partial class PgPlanner
     /// room, makes no progress, lost its replica, or keeps others from voting.</summary>
     private bool IsStuck(PgInfo pg, CopyRoom room)
     {
-        if (WaitsForRoom(pg, room) || WaitsForOneThatIsDown(pg)) { return true; }
+        if (WaitsForRoom(pg, room) || WaitsForOneThatIsDown(pg) || WaitsOnOneCopy(pg)) { return true; }
         foreach (PgMember member in pg.Members)
         {
             if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || !osd.In || osd.Weight == 0 || HasLost(pg, member))
@@ -296,6 +296,13 @@ internal sealed partial class PgPlanner
         }
         return false;
     }
+
+    /// <summary>True if a PG that should have more has one voter, and all its other members are down. The replica that
+    /// a pair has left behind is such a member.</summary>
+    private bool WaitsOnOneCopy(PgInfo pg) =>
+        pg.Voters is [PgMember only] && Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pool.Replicas > 1
+        && !pg.Members.Any(member => member != only && facts.IsUp(member))
+        && !Sabotage.Is(SabotageKind.SingleCopyHeldBack);
 
     /// <summary>True if replicas are missing, and a newcomer that is down keeps a complete one from voting. As long as
     /// no newcomer is complete, the one that is down may return and continue.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Mon.Backups;
 using Fastblock.Roles.Mon.Planner;
@@ -38,6 +39,8 @@ internal sealed class MonUpkeep(MonFacts facts)
 
     public AutoPgs AutoPgs { get; } = new(facts);
 
+    private SingleCopies SingleCopies => field ??= new SingleCopies(facts, Planner.Goals);
+
     /// <summary>Does the leader's own work. Called every tick and after heartbeats.</summary>
     /// <returns>The changes to commit; null = none.</returns>
     public async ReactorTask<MonChanges?> TickAsync(long nowNanos)
@@ -51,7 +54,9 @@ internal sealed class MonUpkeep(MonFacts facts)
         if (!changes.IsEmpty) { return changes; } // the steps below may write the records of pools, too
         (int inCount, int known) = Osds.Count();
         SortedDictionary<uint, string> unreachable = await Votes.FindUnreachableAsync(nowNanos, known);
-        Osds.Check(changes, unreachable, nowNanos, inCount, known);
+        HashSet<OsdId> awaited = facts.Map.Osds.Exists(osd => Osds.IsOverdue(osd, nowNanos))
+            ? await SingleCopies.FindAwaitedAsync() : [];
+        Osds.Check(changes, unreachable, awaited, nowNanos, inCount, known);
         _gateways.Check(changes, nowNanos);
         await _activation.ActivateAsync(changes, nowNanos);
         await _forks.ActivateAsync(changes, nowNanos);

@@ -16,10 +16,11 @@ internal sealed class OsdStates(MonFacts facts)
 
     /// <summary>Changes the records of the OSDs whose state has changed.</summary>
     /// <param name="unreachable">OSDs to take down because their peers do not reach them, and the reasons.</param>
+    /// <param name="awaited">Result of <see cref="SingleCopies.FindAwaitedAsync"/>.</param>
     /// <param name="inCount">Number of OSDs that are in.</param>
     /// <param name="known">Number of OSDs that ever ran.</param>
-    public void Check(MonChanges changes, SortedDictionary<uint, string> unreachable, long nowNanos, int inCount,
-        int known)
+    public void Check(MonChanges changes, SortedDictionary<uint, string> unreachable, HashSet<OsdId> awaited,
+        long nowNanos, int inCount, int known)
     {
         SharedRoom shared = SharedRoom.OfLiving(facts);
         foreach (OsdInfo osd in Map.Osds)
@@ -39,7 +40,8 @@ internal sealed class OsdStates(MonFacts facts)
                 now = now with { Full = IsFull(osd, report, nowNanos), NearFull = IsNearFull(osd, report, shared) };
                 if (report.KeepsSnapshots && !now.KeepsSnapshots) { now = now with { KeepsSnapshots = true }; }
             }
-            if (IsToBePutOut(now, nowNanos, inCount, known))
+            bool areEnoughLeft = (inCount - 1) * 100L >= (long)known * facts.Options.MinInPercent;
+            if (IsOverdue(now, nowNanos) && (areEnoughLeft || awaited.Contains(osd.Id)))
             {
                 Reached.Mark("mon: silent OSD put out");
                 now = now with { In = false, AutoOut = true };
@@ -62,17 +64,15 @@ internal sealed class OsdStates(MonFacts facts)
         return (inCount, known);
     }
 
-    /// <summary>True if an OSD has been silent for so long that its data should be copied to others, and enough others
-    /// are left.</summary>
-    public bool IsToBePutOut(OsdInfo osd, long nowNanos, int inCount, int known)
+    /// <summary>True if an OSD has been silent for so long that its data should be copied to others.</summary>
+    public bool IsOverdue(OsdInfo osd, long nowNanos)
     {
         if (osd.Up || !osd.In || osd.Boots == 0 || facts.Options.OsdOutAfterNanos == 0
             || Map.Cluster!.Has(ClusterFlag.Noout))
         {
             return false;
         }
-        return facts.SilenceNanos(osd.Id, nowNanos) >= facts.Options.OsdOutAfterNanos
-            && (inCount - 1) * 100L >= (long)known * facts.Options.MinInPercent;
+        return facts.SilenceNanos(osd.Id, nowNanos) >= facts.Options.OsdOutAfterNanos;
     }
 
     /// <summary>True if the OSD takes no new data. A small device refuses data before its percentage says so, because a
