@@ -748,7 +748,7 @@ internal enum SabotageKind
     /// <summary>OSDs delete replicas by the members in a recovered map, which no leader has confirmed.</summary>
     RecoveredMembersTrusted,
 
-    /// <summary>A working group is deleted because a recovered map has its PG on other OSDs.</summary>
+    /// <summary>Complete replicas are deleted because a recovered map has left them.</summary>
     RivalGroupDeleted,
 
     /// <summary>A PG with one copy waits for an OSD that is down, although another one could take its data.</summary>

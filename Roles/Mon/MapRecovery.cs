@@ -411,7 +411,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             changes.Put(StoreKeys.RecoversEpoch, BitConverter.GetBytes(newest.Osd is null ? 0 : newest.Epoch));
             changes.Put(StoreKeys.RecoversEra, BitConverter.GetBytes(newest.Era));
             // what was known before, of either store, is settled
-            changes.Put(MapKeys.Eras, MonEras.BeginAnew(era, raised));
+            changes.Put(MapKeys.Eras, MonEras.BeginAnew(era, raised, newest.NewestIncarnation()));
         });
         for (int at = 0; at < records.Count;)
         {

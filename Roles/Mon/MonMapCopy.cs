@@ -224,6 +224,8 @@ internal sealed class MonMapCopy(uint? osd)
     private static bool IsOfFabrics(string key) => MapKeys.TryParseSubsystem(key, out _)
         || MapKeys.TryParseGateway(key, out _) || MapKeys.TryParseReservation(key, out _);
 
+    public ulong NewestIncarnation() => _map.Pgs.Select(pg => pg.Incarnation).DefaultIfEmpty().Max();
+
     /// <summary>Returns the highest owner generation of any image, here or in the store.</summary>
     public ulong NewestGeneration(ClusterMap store)
     {

@@ -30,9 +30,10 @@ internal static class MonEras
     }
 
     /// <summary>Returns a record that forgets all earlier eras.</summary>
-    public static byte[] BeginAnew(ulong id, ulong first)
+    /// <param name="incarnation">See <see cref="ClusterMap.RecoveredIncarnation"/>.</param>
+    public static byte[] BeginAnew(ulong id, ulong first, ulong incarnation = 0)
     {
-        ErasRecord eras = new() { RecoveredAt = first };
+        ErasRecord eras = new() { RecoveredAt = first, RecoveredIncarnation = incarnation };
         eras.Eras.Add(new EraRecord { Id = id, First = first });
         return eras.ToByteArray();
     }

@@ -88,7 +88,8 @@ internal sealed partial class PgReplica
         PgMember self = new(_shard.Identity.Id, _shard.Identity.Device);
         always |= Aside.Reason is PgAside.Restored && record is not null
             && (record.Incarnation > Group.Config.Incarnation || !record.IsReported(self));
-        always |= FollowsStranger || Confirms;
+        ulong? rival = RivalIncarnation();
+        always |= FollowsStranger || Confirms || rival is not null;
         (PgAside, ulong) aside = Aside.Reason is PgAside.None ? default : (Aside.Reason, lostAt);
         if (!always && now == _reported && health == _reportedHealth && aside == _reportedAside) { return null; }
         _reportedAside = aside;
@@ -123,6 +124,11 @@ internal sealed partial class PgReplica
             InDoubt = Group.IsInDoubt,
         };
         if (Aside.Reason is PgAside.Restored) { DescribeAsLost(stat, record); }
+        if (rival is not null)
+        {
+            stat.Incarnation = rival.Value; // the monitors ignore any other
+            stat.ConfigIndex = 0;
+        }
         for (int i = 0; i < count; i++) { stat.MembersSeen.Add(seen[i].Value); }
         if (Group.IsLeader) { Followers.AddPutOff(stat); }
         Followers.AddLacking(stat);
@@ -139,6 +145,15 @@ internal sealed partial class PgReplica
         ulong present = record?.Recovery is { IsPending: true } pending ? pending.FromIncarnation
             : record?.Incarnation ?? 0;
         if (present > stat.Incarnation) { (stat.Incarnation, stat.ConfigIndex) = (present, 0); }
+    }
+
+    /// <summary>Returns the newer incarnation of a recovered map from which this replica has diverged, if there is one.
+    /// </summary>
+    private ulong? RivalIncarnation()
+    {
+        if (Aside.Reason is not PgAside.Diverged || !_shard.Map.TryGetPg(Id, out PgInfo? info)) { return null; }
+        ulong present = info.Recovery is { IsPending: true } pending ? pending.FromIncarnation : info.Incarnation;
+        return present > Group!.Config.Incarnation && present <= _shard.Map.RecoveredIncarnation ? present : null;
     }
 
     /// <summary>Notes the progress since the last report.</summary>

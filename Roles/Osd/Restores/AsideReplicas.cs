@@ -62,13 +62,13 @@ internal sealed class AsideReplicas(PgShard shard, Log log)
         Set(pg, Sabotage.Is(SabotageKind.DivergedReplicaDeleted) ? PgAside.Restored : PgAside.Diverged);
     }
 
-    /// <summary>Sets a replica aside whose whole group has gone on from copies of the time before a move.</summary>
+    /// <summary>Sets a replica aside whose group may have gone on from copies that a recovered map has left.</summary>
     public void SetRival(PgReplica pg)
     {
         Reached.Mark("osd: replica of a rival group kept");
         log.Error(
-            $"pg {pg.Id}: it has gone on here from old copies, but the recovered map has it on other OSDs; this "
-                + $"replica is kept and takes no part: see 'fastblock pg recover {pg.Id}'");
+            $"pg {pg.Id}: it may have gone on here from old copies, but the recovered map has left this replica; "
+                + $"it is kept and takes no part: see 'fastblock pg recover {pg.Id}'");
         Set(pg, PgAside.Diverged);
     }
 

@@ -100,4 +100,20 @@ internal sealed partial class OsdShard
         && group.Members.IsVoter(group.LeaderHint) && !info.Has(new OsdId(group.LeaderHint.Value))
         && !(info.IsUnconfirmed && info.Voters.Any(voter => group.Members.IsMember(new NodeId(voter.Osd.Value))))
         && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
+
+    /// <summary>True for a complete replica that no record has named since 'mon recover'. Its group may have gone on
+    /// from copies, under restored monitors. Nothing tells it from one that has merely missed a move.</summary>
+    private bool MayHaveGoneOn(PgReplica pg) =>
+        pg is { Aside.Reason: PgAside.None, IsWhole: true } && pg.FollowedEpoch < Map.RecoveredAt
+        && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
+
+    /// <summary>Sets a replica aside if its PG's newer incarnation has come with a recovered map. Whoever began that
+    /// incarnation knew nothing of the writes since the restore.</summary>
+    /// <returns>True if the replica stays until the operator decides.</returns>
+    private bool KeepsOlderIncarnation(PgReplica pg, PgInfo info)
+    {
+        if (info.Incarnation > Map.RecoveredIncarnation) { return false; }
+        if (MayHaveGoneOn(pg)) { Copies.Aside.SetRival(pg); }
+        return pg.Aside.Reason is PgAside.Diverged;
+    }
 }

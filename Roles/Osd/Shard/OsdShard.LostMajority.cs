@@ -69,7 +69,7 @@ internal sealed partial class OsdShard
             Log.Warn($"pg {pg.Id}: its majority was given up; this replica takes no part in the old group any more");
             pg.Group.Suspend();
         }
-        bool isMeant = recovery.FromIncarnation == pg.Group.Config.Incarnation || pg.Aside.Reason is PgAside.Restored;
+        bool isMeant = recovery.FromIncarnation == pg.Group.Config.Incarnation || pg.Aside.Reason is not PgAside.None;
         if (recovery.From != OwnMember || !isMeant)
         {
             pg.Refounds = null; // a later decision chose another replica

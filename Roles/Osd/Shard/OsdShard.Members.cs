@@ -81,7 +81,7 @@ internal sealed partial class OsdShard
             if (info.Incarnation > pg.Group.Config.Incarnation)
             {
                 if (info.State is PgState.Forking) { return; } // recovered monitors have forgotten the split
-                if (IsKeptSuspended(pg, info) || MayBeLastCopy(pg, info)) { return; }
+                if (IsKeptSuspended(pg, info) || MayBeLastCopy(pg, info) || KeepsOlderIncarnation(pg, info)) { return; }
                 Drop(pg, "its PG was made again");
                 RetrySoon(info.Id);
                 return;
@@ -216,12 +216,13 @@ internal sealed partial class OsdShard
         if (isOther && IsKeptSuspended(pg, info)) { return; }
         Copies.Aside.TakeDiscard(pg, info);
         if ((!isOther && pg.Aside.Reason is PgAside.Diverged) || MayBeLastCopy(pg, info)) { return; }
-        if (IsInRivalGroup(pg, info))
+        if (isOther && KeepsOlderIncarnation(pg, info)) { return; }
+        bool isTold = info.Incarnation == pg.Group.Config.Incarnation && HasPassed(info, pg);
+        if (IsInRivalGroup(pg, info) || (isTold && MayHaveGoneOn(pg) && !IsSecondCopy(pg)))
         {
             Copies.Aside.SetRival(pg);
             return;
         }
-        bool isTold = info.Incarnation == pg.Group.Config.Incarnation && HasPassed(info, pg);
         if (!isOther && !isTold && !takesAll)
         {
             _ = _unsettled.Add(info.Id); // the replica's log may still learn of a newer configuration

@@ -39,6 +39,9 @@ internal sealed class ClusterMap
     /// <summary>First epoch after the last 'mon recover'; 0 = none.</summary>
     public ulong RecoveredAt { get; private set; }
 
+    /// <summary>Highest incarnation of a PG in the map that 'mon recover' took. Later ones are higher.</summary>
+    public ulong RecoveredIncarnation { get; private set; }
+
     /// <summary>Records of NVMe over Fabrics.</summary>
     public FabricsMap Fabrics
     {
@@ -254,6 +257,7 @@ internal sealed class ClusterMap
                 return false;
             }
             (Era, RecoveredAt) = (eras.Eras[^1].Id, eras.RecoveredAt);
+            RecoveredIncarnation = eras.RecoveredIncarnation;
         }
         else if (MapKeys.TryParseOsd(key, out OsdId osdId))
         {
@@ -333,6 +337,7 @@ internal sealed class ClusterMap
         Snapshots = source.Snapshots;
         Labels = source.Labels;
         (Era, RecoveredAt) = (source.Era, source.RecoveredAt);
+        RecoveredIncarnation = source.RecoveredIncarnation;
         Advance(source.Epoch);
     }
 
@@ -360,6 +365,7 @@ internal sealed class ClusterMap
         Clones = other.Clones;
         TenantsPerMille = other.TenantsPerMille;
         (Era, RecoveredAt) = (other.Era, other.RecoveredAt);
+        RecoveredIncarnation = other.RecoveredIncarnation;
         Epoch = other.Epoch;
     }
 

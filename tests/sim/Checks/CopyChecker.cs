@@ -8,7 +8,7 @@ using Fastblock.Tests.Sim.Harness;
 namespace Fastblock.Tests.Sim.Checks;
 
 /// <summary>No false alarm: only a device that was put back or emptied is taken for an old copy, and no replica
-/// diverges unless some device was put back.</summary>
+/// diverges unless some device was put back, or its OSD has missed a move and a recovery of the monitors.</summary>
 internal static class CopyChecker
 {
     public static void Check(IReadOnlyList<OsdNode> osds)
@@ -23,7 +23,8 @@ internal static class CopyChecker
                 {
                     throw new SimFailure($"{osd.Host.Name} is taken for an old copy, and is none");
                 }
-                if (!isAnyRestored && shard.Pgs.Find(pg => pg.Aside.Reason is PgAside.Diverged) is { } diverged)
+                if (!isAnyRestored && !osd.HasMissedMoveAndRecovery
+                    && shard.Pgs.Find(pg => pg.Aside.Reason is PgAside.Diverged) is { } diverged)
                 {
                     throw new SimFailure($"{osd.Host.Name}: pg {diverged.Id} has diverged, and no device is a copy");
                 }

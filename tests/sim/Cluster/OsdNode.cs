@@ -84,6 +84,9 @@ internal sealed class OsdNode : ISimNode
     /// <summary>It runs on an old copy of its device, which the cluster may notice.</summary>
     public bool WasRestored { get; set; }
 
+    /// <summary>Its PGs have moved while it was away, and 'mon recover' has run before its next boot.</summary>
+    public bool HasMissedMoveAndRecovery { get; set; }
+
     /// <summary>Its medium is not what was written there: it may answer with errors, stay out
     /// of PGs, or refuse to start.</summary>
     public bool IsDamaged { get; set; }

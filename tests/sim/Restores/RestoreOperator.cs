@@ -34,6 +34,13 @@ internal sealed class RestoreOperator
     /// <summary>Waits until health has this code, among any others.</summary>
     public void AwaitCode(string wanted) => Await([wanted], codes => codes.Contains(wanted));
 
+    /// <summary>Waits like <see cref="AwaitHealth"/> for no code, and gives diverged replicas up.</summary>
+    public void DiscardUntilHealthy() => Await([], codes =>
+    {
+        if (codes.Contains("PG_DIVERGED")) { Discard(); }
+        return codes.Length == 0;
+    });
+
     /// <summary>Recovers the monitors if they have found out that their store is old.</summary>
     public void AwaitMonitors() => Await([], codes => !codes.Contains("MON_STORE_OLD"));
 

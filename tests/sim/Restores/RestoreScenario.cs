@@ -344,6 +344,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         Wait(3000, 4000);
         OsdNode[] away = Prng.Below(2) == 0 ? [] : [.. Holders().Except(former).Skip(1)];
         Crash(away);
+        former[0].HasMissedMoveAndRecovery = true;
         former[0].Start();
         admin.AwaitCode("MON_STORE_OLD");
         admin.AwaitMonitors();
@@ -351,7 +352,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         admin = new RestoreOperator(this);
         admin.AwaitNamed(moved, Holders().Except(former));
         Start(away);
-        admin.AwaitHealth();
+        admin.DiscardUntilHealthy();
         admin.Leave();
         StartClients();
     }

@@ -23,6 +23,8 @@ public sealed class UndoneMoveTests : IDisposable
 
     private PgInfo Record => _bench.Admin.Map.Pgs.Single();
 
+    private ISimNode[] Copied => [_bench.Mons[0], .. _restored];
+
     public void Dispose() => _bench.Dispose();
 
     /// <param name="first">First replica that the PG had left: 0 is the leader.</param>
@@ -81,24 +83,93 @@ public sealed class UndoneMoveTests : IDisposable
         Assert.True(_restored[..2].All(osd => ForkBench.On(osd, 0)?.Aside.Reason is PgAside.Diverged), Deleted);
     }
 
-    /// <summary>A known limit.</summary>
-    [Fact]
-    public void A_rival_group_that_is_down_during_the_recovery_is_deleted()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_rival_group_that_is_down_during_the_recovery_is_kept(bool isChosen)
     {
-        _ = MoveAndRestore(_restored);
+        OsdNode[] later = MoveAndRestore(_restored);
+        byte[] sinceRestore = _bench.Read(0);
         foreach (OsdNode osd in _restored) { osd.Host.Kill(); }
-        _ = Recover();
+        RestoreOperator admin = Recover();
         foreach (OsdNode osd in _restored) { osd.Start(); }
         _bench.World.RunFor(15 * Units.NanosPerSecond);
-        Assert.All(_restored, osd => Assert.True(osd.IsStarted && ForkBench.On(osd, 0) is null));
+        RequireKept(_restored);
+        admin.AwaitCode("PG_DIVERGED");
+        if (isChosen) { admin.Recover(from: _bench.Leader); } else { admin.Discard(); }
+        _bench.Until("the PG has settled", () => Record is { IsSettled: true, Diverged.Count: 0 }
+            && _bench.Osds.Where(osd => ForkBench.On(osd, 0) is not null).SequenceEqual(later));
+        Assert.Equal(isChosen, sinceRestore.SequenceEqual(_bench.Read(0)));
     }
+
+    [Fact]
+    public void The_deletion_of_a_group_that_was_down_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.RivalGroupDeleted, Deleted, () => A_rival_group_that_is_down_during_the_recovery_is_kept(true));
+
+    /// <summary>The recovered map names the restored leader, and the later OSDs confirm it first.</summary>
+    [Fact]
+    public void Followers_of_a_leader_that_the_map_still_names_are_kept()
+    {
+        _ = MoveAndRestore(_restored[1..]);
+        foreach (OsdNode osd in _restored) { _bench.World.Network.Isolate(osd.Host); }
+        _bench.World.Network.Heal(_restored[0].Host, _restored[1].Host);
+        _bench.World.Network.Heal(_restored[0].Host, _restored[2].Host);
+        _ = Recover();
+        foreach (OsdNode osd in _restored[1..]) { _bench.World.Network.Heal(osd.Host, _bench.Mons[0].Host); }
+        _bench.World.RunFor(15 * Units.NanosPerSecond);
+        RequireKept(_restored[1..]);
+    }
+
+    /// <summary>Between the copy and the restore, the PG has lost its majority, and has begun a new incarnation.
+    /// </summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Replicas_of_an_older_incarnation_are_kept(bool isChosen)
+    {
+        byte[]?[][] copies = CopyAll();
+        _bench.Write(0);
+        _bench.World.RunFor(3 * Units.NanosPerSecond);
+        foreach (OsdNode osd in _bench.Followers) { osd.Host.CutPower(); }
+        foreach (OsdNode osd in _bench.Followers)
+        {
+            byte[]?[] copy = copies[1 + Array.IndexOf(_restored, osd)];
+            osd.Host.Disks[0].PutBack([.. copy.Select(block => block?.ToArray())]); // the disk takes the blocks
+            osd.WasRestored = true;
+            osd.Start();
+        }
+        RestoreOperator admin = new(_bench);
+        admin.AwaitCode("PG_NO_QUORUM");
+        _bench.World.RunFor(5 * Units.NanosPerSecond);
+        admin.Recover();
+        _bench.Until("the PG has its replicas", () => Record is { IsSettled: true, Voters.Count: 3 });
+        foreach (OsdNode osd in _restored) { admin.PutOut(osd); }
+        admin.Leave();
+        _bench.World.RunFor(3 * Units.NanosPerSecond);
+
+        RestoreAndWrite(copies);
+        byte[] sinceRestore = _bench.Read(0);
+        admin = Recover();
+        RequireKept(_restored);
+        admin.AwaitCode("PG_DIVERGED");
+        if (isChosen) { admin.Recover(from: _bench.Leader); } else { admin.Discard(); }
+        _bench.Until("the PG has settled", () => Record is { IsSettled: true, Diverged.Count: 0, Voters.Count: 3 }
+            && _restored.All(osd => ForkBench.On(osd, 0) is null));
+        Assert.Equal(isChosen, sinceRestore.SequenceEqual(_bench.Read(0)));
+    }
+
+    [Fact]
+    public void The_deletion_of_an_older_incarnation_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.RivalGroupDeleted, Deleted, () => Replicas_of_an_older_incarnation_are_kept(true));
+
+    private static void RequireKept(OsdNode[] osds) => Assert.True(
+        osds.All(osd => ForkBench.On(osd, 0) is { IsWhole: true, Aside.Reason: PgAside.Diverged }), Deleted);
 
     /// <summary>Moves the PG, puts its first OSDs and the monitor back, and writes again.</summary>
     /// <returns>The OSDs to which the PG had moved.</returns>
     private OsdNode[] MoveAndRestore(OsdNode[] left)
     {
-        ISimNode[] nodes = [_bench.Mons[0], .. _restored];
-        byte[]?[][] copies = [.. nodes.Select(node => node.Host.Disks[0].Copy())];
+        byte[]?[][] copies = CopyAll();
         // The restored log will not reach the index of the move.
         for (int i = 0; i < 50; i++) { _bench.Write(0); }
         RestoreOperator admin = new(_bench);
@@ -108,7 +179,15 @@ public sealed class UndoneMoveTests : IDisposable
         _bench.World.RunFor(3 * Units.NanosPerSecond); // the witnesses hear of it
         OsdNode[] later = [.. _bench.Osds.Except(_restored).Where(osd => ForkBench.On(osd, 0) is not null)];
         Assert.Equal(left.Length, later.Length);
+        RestoreAndWrite(copies);
+        return later;
+    }
 
+    private byte[]?[][] CopyAll() => [.. Copied.Select(node => node.Host.Disks[0].Copy())];
+
+    private void RestoreAndWrite(byte[]?[][] copies)
+    {
+        ISimNode[] nodes = Copied;
         _bench.Admin.Stop();
         foreach (ISimNode node in nodes.Union(_bench.Osds)) { node.Host.CutPower(); }
         for (int i = 0; i < nodes.Length; i++) { nodes[i].Host.Disks[0].PutBack(copies[i]); }
@@ -117,7 +196,6 @@ public sealed class UndoneMoveTests : IDisposable
         _bench.Admin.Start();
         _bench.World.RunFor(3 * Units.NanosPerSecond);
         _bench.Write(0);
-        return later;
     }
 
     private RestoreOperator Recover()
