@@ -748,6 +748,9 @@ internal enum SabotageKind
     /// <summary>OSDs delete replicas by the members in a recovered map, which no leader has confirmed.</summary>
     RecoveredMembersTrusted,
 
+    /// <summary>'mon recover' takes a map although a newer one is known, or may be on an absent OSD.</summary>
+    LastChangesDropped,
+
     /// <summary>Complete replicas are deleted because a recovered map has left them.</summary>
     RivalGroupDeleted,
 

@@ -179,6 +179,11 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         ulong offered = NewestRefused();
         MonMapCopy? newest = await FindCopyAsync(takesLater: request.WithoutOsds);
+        while (!request.WithoutOsds && FindUnheard(newest).Count > 0 && reactor.NowNanos < deadline)
+        {
+            await reactor.Delay(100 * Units.NanosPerMilli);
+            if (NewestRefused() > offered) { throw new OperationCanceledException(); } // the copy is chosen again
+        }
         if (leadership is not { IsRunning: true, IsReady: true }) { return leadership.Redirect(); }
         if (newest is null && !request.Force)
         {
@@ -237,9 +242,16 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState, doubt);
         }
+        List<string> gaps = ListGaps(newest);
+        if (request is { Force: false, WithoutOsds: false } && gaps.Count > 0)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusWrongState,
+                $"{gaps[0]}. Start all OSDs, and try again; --force continues, should no OSD have a newer map");
+        }
         kept.ForEach(newest.Keep);
         MonRecoverResult result = await newest.CompareAsync(_store.Map);
         result.KeepsOsds = true;
+        result.Losses.AddRange(gaps);
         result.LostKeys.AddRange(newest.WithoutKeys(_store, onlyLocked: false));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);
@@ -294,6 +306,27 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         ? $"the monitors lack the keys of {name}, whose snapshots have locks: restore their newest backup; "
             + "--force continues, and only the image's exported data key opens it then"
         : null;
+
+    /// <summary>Lists the signs that the cluster has gone on after the copy was written.</summary>
+    private List<string> ListGaps(MonMapCopy newest)
+    {
+        List<string> gaps = [];
+        if (newest.Osd is null || Sabotage.Is(SabotageKind.LastChangesDropped)) { return gaps; }
+        string doubt = $"the map of osd.{newest.Osd} may lack the last changes";
+        if (FindUnheard(newest) is { Count: > 0 } unheard)
+        {
+            gaps.Add($"{doubt}: osd.{string.Join(", osd.", unheard)} ran with it, and did not come");
+        }
+        if (guard.ForeignEpoch > newest.Epoch)
+        {
+            gaps.Add($"{doubt}: it has epoch {newest.Epoch}, and the cluster has reached {guard.ForeignEpoch}");
+        }
+        return gaps;
+    }
+
+    /// <summary>Returns the OSDs that are up in the copy, and have not named their own map.</summary>
+    private List<uint> FindUnheard(MonMapCopy? copy) => copy is null ? []
+        : [.. copy.UpOsds.Select(osd => osd.Value).Where(id => !_refusedOsds.ContainsKey(id))];
 
     /// <summary>True if fewer than half of the OSDs have come that the store and the copy both have. With keys, OSDs
     /// that run may stay away because they do not believe this monitor. Theirs would be the newest maps.</summary>

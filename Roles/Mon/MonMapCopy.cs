@@ -39,6 +39,8 @@ internal sealed class MonMapCopy(uint? osd)
 
     public string LastKey { get; private set; } = "";
 
+    public IEnumerable<OsdId> UpOsds => _map.Osds.Where(osd => osd.Up).Select(osd => osd.Id);
+
     /// <summary>Makes a copy from the store itself, because nothing newer exists.</summary>
     public static async ReactorTask<MonMapCopy> OfAsync(MonStore store, WorkSteps steps)
     {

@@ -37,6 +37,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     /// <summary>The map for which the mark is queued.</summary>
     private (ulong Epoch, ulong Era) _foreign;
     private ulong _newestNamed;
+    private ulong _newestForeign;
     private ulong _markAsOf;
     private ulong _mark;
     private bool _hasToldMark;
@@ -46,6 +47,10 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
 
     /// <summary>Epoch of the newest map that has been named since the store turned out to be old.</summary>
     public ulong KnownEpoch => Math.Max(Mark, _newestNamed);
+
+    /// <summary>Epoch of the newest map that has been named, and that this store has not made. A recovery that has
+    /// begun has put <see cref="KnownEpoch"/> into the mark, which may be one of the store's own.</summary>
+    public ulong ForeignEpoch => Math.Max(_newestForeign, _store.Counter(StoreKeys.RecoversEpoch) == 0 ? Mark : 0);
 
     /// <summary>Time that new numbers wait for the first report of an OSD. Running OSDs report sooner, and the others
     /// are down by then.</summary>
@@ -99,6 +104,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
         }
         if (!IsBelieved(caller)) { return true; } // if it is right, the OSDs say so, too
         _newestNamed = Math.Max(_newestNamed, epoch);
+        _newestForeign = Math.Max(_newestForeign, epoch);
         if (queue.EnqueueOnce(MarkAsync, isFirst: true))
         {
             _foreign = (epoch, era);
@@ -119,6 +125,10 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
         if (request.KnownEpoch < LastEpoch && IsBelieved(caller))
         {
             _newestNamed = Math.Max(_newestNamed, request.KnownEpoch);
+            if (MonEras.IsForeign(_store, request.KnownEpoch, request.KnownEra))
+            {
+                _newestForeign = Math.Max(_newestForeign, request.KnownEpoch);
+            }
         }
     }
 
@@ -128,6 +138,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
         changes.Delete(StoreKeys.Behind);
         if (_store.TryGet(StoreKeys.Restored, out _)) { changes.Delete(StoreKeys.Restored); }
         _newestNamed = 0;
+        _newestForeign = 0;
     }
 
     /// <summary>Returns the answer of an old store to nearly every request.</summary>

@@ -1,6 +1,6 @@
 using Fastblock.Native.Base;
-using Fastblock.Net.Proto;
 using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Pairs;
@@ -28,7 +28,7 @@ internal sealed class ForgottenPermitScenario(SimWorld world) : FailoverScenario
             30 * Units.NanosPerSecond, State);
         AdminNode admin = new(this, "rescuer");
         admin.Start();
-        _ = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
+        _ = MonRecovery.AcceptingGap(admin);
         admin.Stop();
         World.RunFor(6 * Units.NanosPerSecond);
         keeper.Start();

@@ -10,6 +10,7 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Snapshots;
@@ -180,7 +181,7 @@ internal sealed class SnapshotScenario(SimWorld world, SnapshotTrouble trouble)
         Await("the old store is noticed", () => Mons[0].Server is { IsStoreOld: true }, SettleNanos, State);
         AdminNode admin = new(this, "rescuer");
         admin.Start();
-        _ = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
+        _ = MonRecovery.AcceptingGap(admin);
         RecoveredAt = Mons[0].Server!.Store.Map.Pools.Single().RecoveredAt;
         foreach (TakenSnapshot one in Operator.Live)
         {

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Restores;
 using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Cluster.Scenarios;
@@ -166,7 +167,7 @@ internal sealed class OldMonitorScenario(SimWorld world) : ClusterScenario(world
         Await("the old store is noticed", () => mon.Server is { IsLeader: true } server && server.Store.Revision > 0
             && server.IsStoreOld, 30 * Units.NanosPerSecond, State);
         if (World.Seed % 2 == 1) { CutAfterFirstStep(mon); }
-        ControlReply reply = admin.Command("mon recover", new ControlRequest { MonRecover = new MonRecoverRequest() });
+        ControlReply reply = MonRecovery.AcceptingGap(admin);
         Require(reply.MonRecoverResult is not null, "mon recover without a result");
         Require(reply.MonRecoverResult!.KnownEpoch < reply.MonRecoverResult.OsdEpoch + 1_000_000,
             "the recovery takes its own margin for lost maps");
