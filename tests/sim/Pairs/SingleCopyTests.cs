@@ -80,6 +80,7 @@ public sealed class SingleCopyTests
             World.RunFor(3 * Second);
             Dead.Host.Kill();
             Await("the failover", () => Admin.Map.Pgs.All(pg => pg.HasLeftBehind), 30 * Second, State);
+            Await("its OSD to be down", () => Admin.Map.Osds.Any(osd => !osd.Up), 30 * Second, State);
         }
 
         public AdminNode Admin { get; }
