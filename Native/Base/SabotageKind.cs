@@ -745,7 +745,7 @@ internal enum SabotageKind
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 
-    /// <summary>OSDs delete replicas by the members in a recovered map, which no leader has confirmed.</summary>
+    /// <summary>OSDs give replicas up by the members in a recovered map, which no leader has confirmed.</summary>
     RecoveredMembersTrusted,
 
     /// <summary>'mon recover' takes a map although a newer one is known, or may be on an absent OSD.</summary>

@@ -102,10 +102,11 @@ internal sealed partial class OsdShard
         && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
 
     /// <summary>True for a complete replica that no record has named since 'mon recover'. Its group may have gone on
-    /// from copies, under restored monitors. Nothing tells it from one that has merely missed a move.</summary>
+    /// from copies, under restored monitors. Nothing tells it from one that has merely missed a move. It
+    /// counts also if its device has been exposed as a copy since, unless it is given up.</summary>
     private bool MayHaveGoneOn(PgReplica pg) =>
-        pg is { Aside.Reason: PgAside.None, IsWhole: true } && pg.FollowedEpoch < Map.RecoveredAt
-        && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
+        pg is { Aside.Reason: PgAside.None } or { Aside.Reason: PgAside.Restored, MayGo: false }
+        && pg.IsWhole && pg.FollowedEpoch < Map.RecoveredAt && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
 
     /// <summary>Sets a replica aside if its PG's newer incarnation has come with a recovered map. Whoever began that
     /// incarnation knew nothing of the writes since the restore.</summary>

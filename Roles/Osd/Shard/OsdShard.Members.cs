@@ -81,7 +81,7 @@ internal sealed partial class OsdShard
             if (info.Incarnation > pg.Group.Config.Incarnation)
             {
                 if (info.State is PgState.Forking) { return; } // recovered monitors have forgotten the split
-                if (IsKeptSuspended(pg, info) || MayBeLastCopy(pg, info) || KeepsOlderIncarnation(pg, info)) { return; }
+                if (IsKeptSuspended(pg, info) || KeepsOlderIncarnation(pg, info) || MayBeLastCopy(pg, info)) { return; }
                 Drop(pg, "its PG was made again");
                 RetrySoon(info.Id);
                 return;
@@ -215,9 +215,12 @@ internal sealed partial class OsdShard
         bool isOther = info.Incarnation > pg.Group!.Config.Incarnation;
         if (isOther && IsKeptSuspended(pg, info)) { return; }
         Copies.Aside.TakeDiscard(pg, info);
-        if ((!isOther && pg.Aside.Reason is PgAside.Diverged) || MayBeLastCopy(pg, info)) { return; }
         if (isOther && KeepsOlderIncarnation(pg, info)) { return; }
-        bool isTold = info.Incarnation == pg.Group.Config.Incarnation && HasPassed(info, pg);
+        bool isSame = info.Incarnation == pg.Group.Config.Incarnation;
+        // The monitors would give up a restored replica as soon as its PG works.
+        if (isSame && pg.Aside.Reason is PgAside.Restored && MayHaveGoneOn(pg)) { Copies.Aside.SetRival(pg); }
+        if ((!isOther && pg.Aside.Reason is PgAside.Diverged) || MayBeLastCopy(pg, info)) { return; }
+        bool isTold = isSame && HasPassed(info, pg);
         if (IsInRivalGroup(pg, info) || (isTold && MayHaveGoneOn(pg) && !IsSecondCopy(pg)))
         {
             Copies.Aside.SetRival(pg);

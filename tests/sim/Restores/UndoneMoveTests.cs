@@ -15,6 +15,7 @@ namespace Fastblock.Tests.Sim.Restores;
 public sealed class UndoneMoveTests : IDisposable
 {
     private const string Deleted = "a replica is deleted";
+    private const string Left = "the map has left the restored replicas";
 
     private readonly ForkBench _bench = new(osds: 6);
     private readonly OsdNode[] _restored;
@@ -38,8 +39,8 @@ public sealed class UndoneMoveTests : IDisposable
         OsdNode[] later = MoveAndRestore(_restored[first..(first + count)]);
         RestoreOperator admin = Recover();
         Assert.True(_restored.All(osd => ForkBench.On(osd, 0) is not null), Deleted);
-        Assert.Equal(_restored.Select(osd => osd.Id!.Value).Order(),
-            Record.Voters.Select(one => one.Osd.Value).Order());
+        Assert.True(_restored.Select(osd => osd.Id!.Value).Order()
+            .SequenceEqual(Record.Voters.Select(one => one.Osd.Value).Order()), Left);
         Assert.False(Record.IsUnconfirmed);
         Assert.All(later, osd => Assert.Equal(PgAside.Diverged, ForkBench.On(osd, 0)!.Aside.Reason));
         admin.Discard();
@@ -47,8 +48,8 @@ public sealed class UndoneMoveTests : IDisposable
     }
 
     [Fact]
-    public void A_deletion_by_the_recovered_map_is_noticed() => Defect.MustBeNoticed(
-        SabotageKind.RecoveredMembersTrusted, Deleted, () => The_map_follows_the_restored_replicas(1, 1));
+    public void Trust_in_the_recovered_map_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.RecoveredMembersTrusted, Left, () => The_map_follows_the_restored_replicas(1, 1));
 
     [Theory]
     [InlineData(true)]
@@ -106,6 +107,28 @@ public sealed class UndoneMoveTests : IDisposable
     public void The_deletion_of_a_group_that_was_down_is_noticed() => Defect.MustBeNoticed(
         SabotageKind.RivalGroupDeleted, Deleted, () => A_rival_group_that_is_down_during_the_recovery_is_kept(true));
 
+    /// <summary>The test plays a later OSD of another PG, whose word comes before the recovered map.</summary>
+    [Fact]
+    public void A_rival_group_is_kept_although_its_devices_are_exposed_as_copies()
+    {
+        _ = MoveAndRestore(_restored);
+        foreach (OsdNode osd in _restored) { osd.Host.Kill(); }
+        RestoreOperator admin = Recover();
+        foreach (OsdNode osd in _restored)
+        {
+            _bench.World.Network.Isolate(osd.Host);
+            osd.Start();
+            _bench.Until("the OSD starts", () => osd.IsStarted);
+            osd.Host.Process!.Seats[0].Do(() => OnePg.ShardOf(osd).Copies.OnCopy(line: 1));
+            _bench.Until("it is exposed", () => ForkBench.On(osd, 0)!.Aside.Reason is PgAside.Restored);
+        }
+        _bench.World.Network.HealAll();
+        _bench.World.RunFor(20 * Units.NanosPerSecond);
+        RequireKept(_restored);
+        admin.Discard();
+        _bench.Until("they are deleted", () => _restored.All(osd => ForkBench.On(osd, 0) is null));
+    }
+
     /// <summary>The recovered map names the restored leader, and the later OSDs confirm it first.</summary>
     [Fact]
     public void Followers_of_a_leader_that_the_map_still_names_are_kept()
@@ -152,7 +175,18 @@ public sealed class UndoneMoveTests : IDisposable
         admin = Recover();
         RequireKept(_restored);
         admin.AwaitCode("PG_DIVERGED");
-        if (isChosen) { admin.Recover(from: _bench.Leader); } else { admin.Discard(); }
+        if (isChosen)
+        {
+            admin.Recover(from: _bench.Leader);
+            // The later OSDs meet the survivor for the first time, and remember more of its device.
+            _bench.Until("the survivor is exposed", () => OnePg.ShardOf(_bench.Leader).Copies.Own.Runs.Line > 0);
+            admin.AwaitCode("PG_NO_QUORUM");
+            admin.Recover();
+        }
+        else
+        {
+            admin.Discard();
+        }
         _bench.Until("the PG has settled", () => Record is { IsSettled: true, Diverged.Count: 0, Voters.Count: 3 }
             && _restored.All(osd => ForkBench.On(osd, 0) is null));
         Assert.Equal(isChosen, sinceRestore.SequenceEqual(_bench.Read(0)));
