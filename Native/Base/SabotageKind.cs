@@ -282,6 +282,9 @@ internal enum SabotageKind
     /// <summary>Replicas take part before any witness has confirmed the device.</summary>
     VotesBeforeAsking,
 
+    /// <summary>Without monitors, OSDs that have all restarted confirm each other.</summary>
+    CopiesConfirmCopies,
+
     /// <summary>A shard tells positions that are not durable yet.</summary>
     PositionToldEarly,
 
@@ -755,11 +758,17 @@ internal enum SabotageKind
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 
-    /// <summary>OSDs delete replicas by the members in a recovered map, which no leader has confirmed.</summary>
+    /// <summary>OSDs give replicas up by the members in a recovered map, which no leader has confirmed.</summary>
     RecoveredMembersTrusted,
 
-    /// <summary>A working group is deleted because a recovered map has its PG on other OSDs.</summary>
+    /// <summary>'mon recover' takes a map although a newer one is known, or may be on an absent OSD.</summary>
+    LastChangesDropped,
+
+    /// <summary>Complete replicas are deleted because a recovered map has left them.</summary>
     RivalGroupDeleted,
+
+    /// <summary>A PG with one copy waits for an OSD that is down, although another one could take its data.</summary>
+    SingleCopyHeldBack,
 
     /// <summary>A replica without its records is deleted although its PG lists it as diverged or restored.</summary>
     ListedRemainsDeleted,

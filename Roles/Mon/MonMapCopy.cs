@@ -40,6 +40,8 @@ internal sealed class MonMapCopy(uint? osd)
 
     public string LastKey { get; private set; } = "";
 
+    public IEnumerable<OsdId> UpOsds => _map.Osds.Where(osd => osd.Up).Select(osd => osd.Id);
+
     /// <summary>Makes a copy from the store itself, because nothing newer exists.</summary>
     public static async ReactorTask<MonMapCopy> OfAsync(MonStore store, WorkSteps steps)
     {
@@ -226,6 +228,8 @@ internal sealed class MonMapCopy(uint? osd)
 
     private static bool IsOfFabrics(string key) => MapKeys.TryParseSubsystem(key, out _)
         || MapKeys.TryParseGateway(key, out _) || MapKeys.TryParseReservation(key, out _);
+
+    public ulong NewestIncarnation() => _map.Pgs.Select(pg => pg.Incarnation).DefaultIfEmpty().Max();
 
     /// <summary>Returns the highest owner generation of any image, here or in the store.</summary>
     public ulong NewestGeneration(ClusterMap store)

@@ -81,7 +81,7 @@ internal sealed partial class OsdShard
             if (info.Incarnation > pg.Group.Config.Incarnation)
             {
                 if (info.State is PgState.Forking) { return; } // recovered monitors have forgotten the split
-                if (IsKeptSuspended(pg, info) || MayBeLastCopy(pg, info)) { return; }
+                if (IsKeptSuspended(pg, info) || KeepsOlderIncarnation(pg, info) || MayBeLastCopy(pg, info)) { return; }
                 Drop(pg, "its PG was made again");
                 RetrySoon(info.Id);
                 return;
@@ -215,13 +215,17 @@ internal sealed partial class OsdShard
         bool isOther = info.Incarnation > pg.Group!.Config.Incarnation;
         if (isOther && IsKeptSuspended(pg, info)) { return; }
         Copies.Aside.TakeDiscard(pg, info);
+        if (isOther && KeepsOlderIncarnation(pg, info)) { return; }
+        bool isSame = info.Incarnation == pg.Group.Config.Incarnation;
+        // The monitors would give up a restored replica as soon as its PG works.
+        if (isSame && pg.Aside.Reason is PgAside.Restored && MayHaveGoneOn(pg)) { Copies.Aside.SetRival(pg); }
         if ((!isOther && pg.Aside.Reason is PgAside.Diverged) || MayBeLastCopy(pg, info)) { return; }
-        if (IsInRivalGroup(pg, info))
+        bool isTold = isSame && HasPassed(info, pg);
+        if (IsInRivalGroup(pg, info) || (isTold && MayHaveGoneOn(pg) && !IsSecondCopy(pg)))
         {
             Copies.Aside.SetRival(pg);
             return;
         }
-        bool isTold = info.Incarnation == pg.Group.Config.Incarnation && HasPassed(info, pg);
         if (!isOther && !isTold && !takesAll)
         {
             _ = _unsettled.Add(info.Id); // the replica's log may still learn of a newer configuration
