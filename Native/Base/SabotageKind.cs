@@ -814,6 +814,9 @@ internal enum SabotageKind
     /// <summary>A tenant sees the other readers of a common template.</summary>
     TenantSeesReaders,
 
+    /// <summary>The map of a limited key has the names of hosts and racks.</summary>
+    TenantSeesHosts,
+
     /// <summary>A batch goes to a segment while that is being prewritten.</summary>
     BatchRacesPrewrite,
 

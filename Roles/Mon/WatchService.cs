@@ -42,8 +42,12 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
             return;
         }
         (session.Tag as Watcher)?.Images?.End();
-        session.Reply(id,
-            new ControlReply { Revision = store.Revision, ManyImages = store.Map.ImageCount >= ClusterMap.ManyImages });
+        session.Reply(id, new ControlReply
+        {
+            Revision = store.Revision,
+            ManyImages = store.Map.ImageCount >= ClusterMap.ManyImages,
+            OwnPlace = AliasesFor(request),
+        });
         MapView view = ViewOf(session);
         ref readonly Hello peer = ref session.Connection.PeerHello;
         WatchScope scope = peer.Role is PeerRole.Client ? new(request, view, peer.Features, peer.Level)
@@ -109,6 +113,13 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
                 left <= 0 ? 0 : left < MonLimits.PushTurnBytes ? MonLimits.PushSpacingNanos : MonLimits.PushIdleNanos);
         }
         else if (reactor.NowNanos - _mapsUsedNanos > MonLimits.MapsKeptNanos) { _maps.Clear(); }
+    }
+
+    /// <summary>Answers a watcher with any rights, since these may change during its watch.</summary>
+    private PlaceAliases? AliasesFor(WatchRequest request)
+    {
+        bool areTexts = RequestChecks.IsText(request.OwnHost) && RequestChecks.IsText(request.OwnRack);
+        return request.OwnHost.Length > 0 && areTexts ? store.Names.AliasesOf(request.OwnHost, request.OwnRack) : null;
     }
 
     /// <summary>Returns the part of the map that a peer may see. Nodes hold clients to their rights, so they see

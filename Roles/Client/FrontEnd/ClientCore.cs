@@ -43,6 +43,7 @@ internal sealed class ClientCore : IRunnable, IDisposable
             Keys = session.Keys,
         }, _own.Reactor.Prng);
         _mon.Narrow();
+        _mon.Place = session.Mon.Place;
         Images = ImagesOn(_own.Reactor, _own.Transport, _mon);
         _thread = new ReactorThread(_own.Reactor, processor, name);
         Processor = processor;

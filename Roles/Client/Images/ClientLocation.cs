@@ -1,5 +1,5 @@
-using System;
 using Fastblock.Native.Linux;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Client.Images;
@@ -12,7 +12,11 @@ internal sealed record ClientLocation(string Host, string Rack)
     public const int Elsewhere = 2;
 
     /// <summary>0 = the same host, 1 = the same rack, else <see cref="Elsewhere"/>.</summary>
-    public int DistanceTo(OsdInfo osd) =>
-        HostName.IsNameOf(osd.Host, Host) ? 0
-        : Rack.Length > 0 && string.Equals(osd.Rack, Rack, StringComparison.Ordinal) ? 1 : Elsewhere;
+    /// <param name="aliases">This location in the map of a limited key; null = the monitors have told none.</param>
+    public int DistanceTo(OsdInfo osd, PlaceAliases? aliases)
+    {
+        if (HostName.IsNameOf(osd.Host, Host) || aliases?.Hosts.Contains(osd.Host) is true) { return 0; }
+        bool isSameRack = osd.Rack == Rack || osd.Rack == aliases?.Rack;
+        return Rack.Length > 0 && isSameRack ? 1 : Elsewhere;
+    }
 }

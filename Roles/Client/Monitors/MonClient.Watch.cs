@@ -6,6 +6,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -57,6 +58,12 @@ internal sealed partial class MonClient
 
     /// <summary>The machine whose mapped images a narrow watch gets unasked. Set before the watch begins.</summary>
     public string Machine { get; set; } = "";
+
+    /// <summary>Location of a client that reads from the nearest replica. Set before the watch begins.</summary>
+    public ClientLocation? Place { get; set; }
+
+    /// <summary>Aliases of <see cref="Place"/>; null = no monitor has told them.</summary>
+    public PlaceAliases? OwnPlace { get; private set; }
 
     /// <summary>Pools in which the view hides no image.</summary>
     private List<uint> WholePools { get; set; } = [];
@@ -157,6 +164,8 @@ internal sealed partial class MonClient
         {
             Watch = new WatchRequest { FromRevision = _needFull ? 0 : Map.Epoch.Value, View = View },
         };
+        request.Watch.OwnHost = Place?.Host ?? "";
+        request.Watch.OwnRack = Place?.Rack ?? "";
         if (_isNarrow is true)
         {
             (request.Watch.Narrow, request.Watch.Machine) = (true, Machine);
@@ -178,6 +187,7 @@ internal sealed partial class MonClient
         if (reply.Status is ControlStatus.StatusOk)
         {
             (_watchedRevision, HasManyImages) = (reply.Revision, reply.ManyImages);
+            OwnPlace = reply.OwnPlace ?? OwnPlace;
             WakeWaiters();
             return;
         }

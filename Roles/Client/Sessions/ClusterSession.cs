@@ -60,6 +60,7 @@ internal sealed class ClusterSession
             Keys = keys,
         }, reactor.Prng);
         Mon.Narrow();
+        Mon.Place = ImageOptions.Place;
     }
 
     public FastblockConfig Config { get; }

@@ -39,7 +39,7 @@ internal sealed class GatewayCommands(MonFacts facts)
         }
         if (!isRenewal && Fabrics.TryGetGatewayOf(instance, out GatewayInfo? other) && !MayUse(client, other))
         {
-            return Invalid($"that is the uuid of gateway {other.Name}");
+            return Invalid("that is the uuid of another gateway");
         }
         bool isSamePlace = isKnown && AreSame(known!.Addresses, addresses) && AreSame(known.RdmaAddresses, rdma);
         if (isKnown && !isRenewal && WhyTaken(known!, instance, isSamePlace, nowNanos) is { } taken) { return taken; }

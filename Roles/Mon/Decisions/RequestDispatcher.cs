@@ -175,6 +175,19 @@ internal sealed class RequestDispatcher
     private async ReactorTask<MonVerdict> DecideAsync(ControlRequest request, Caller caller, ClientInfo? rights,
         long nowNanos, long wallMillis)
     {
+        if (rights is null || !MapView.IsLimited(rights))
+        {
+            return await DecideByNamesAsync(request, caller, rights, nowNanos, wallMillis);
+        }
+        AliasedCommands aliases = new(_facts, nowNanos);
+        MonVerdict verdict = await DecideByNamesAsync(aliases.Resolve(request), caller, rights, nowNanos, wallMillis);
+        aliases.Hide(verdict.Reply);
+        return verdict;
+    }
+
+    private async ReactorTask<MonVerdict> DecideByNamesAsync(ControlRequest request, Caller caller, ClientInfo? rights,
+        long nowNanos, long wallMillis)
+    {
         if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }
         if (RequestChecks.WhyNotAllMons(_facts, RequestRules.Of(request.CommandCase).MonsNeed) is { } old)
         {

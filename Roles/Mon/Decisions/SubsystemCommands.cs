@@ -308,8 +308,9 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
 
     private MonVerdict? WhyNotGateways(string needed, string what) => Fabrics.Gateways.FirstOrDefault(one => one.IsAlive
         && facts.Servers.VersionOf(one.Instance, one.Client) is { } version && ProductVersion.IsOlder(version, needed))
-        is not { } old ? null
-        : WrongState($"gateway {old.Name} is too old for {what}: upgrade it first").With(ErrorCode.UpgradeNeeded);
+        is null ? null
+        : WrongState($"a gateway is too old for {what}: upgrade it first; 'fastblock versions' names it")
+            .With(ErrorCode.UpgradeNeeded);
 
     private MonVerdict Put(SubsystemInfo subsystem, uint nsid = 0)
     {

@@ -50,6 +50,7 @@ internal sealed class ChangeGroups
     public string SignatureFor(MapView view)
     {
         StringBuilder text = new(view.HidesDisks ? "" : "d", _groups.Count + 1);
+        if (view.HidesNames) { _ = text.Append('a'); }
         foreach (Group group in _groups.Values) { _ = text.Append((char)('0' + (int)StateOf(group, view))); }
         return text.ToString();
     }
@@ -67,7 +68,7 @@ internal sealed class ChangeGroups
                 if (!scope.Wants(key)) { continue; }
                 bool isThere = state is State.Seen && scope.Shows(store.Map, key); // the client may be too old for it
                 entries.Add((key,
-                    isThere && store.TryGet(key, out StoreValue value) ? scope.View.PartOf(key, value) : null));
+                    isThere && store.TryGet(key, out StoreValue value) ? scope.View.PartOf(store, key, value) : null));
             }
         }
         return entries;

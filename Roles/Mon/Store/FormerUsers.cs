@@ -28,7 +28,13 @@ internal static class FormerUsers
         foreach (WriterRecord writer in before.Writers.Open)
         {
             if (image.HasWriter(writer.Generation)) { continue; }
-            Add(users, new() { Host = writer.Host, Generation = writer.Generation, Instance = writer.Instance });
+            Add(users, new()
+            {
+                Host = writer.Host,
+                Client = writer.Client,
+                Generation = writer.Generation,
+                Instance = writer.Instance,
+            });
         }
         return With(image, [.. users]);
     }

@@ -138,7 +138,7 @@ internal sealed class MapEncoder(MonStore store)
         foreach (string key in OwnKeys(view))
         {
             bool isShown = scope.Wants(key) && scope.Shows(store.Map, key);
-            if (isShown && store.TryGet(key, out StoreValue value)) { entries[key] = value; }
+            if (isShown && store.TryGet(key, out StoreValue value)) { entries[key] = view.PartOf(store, key, value); }
         }
         if (first.Revision < store.Revision)
         {
@@ -178,7 +178,7 @@ internal sealed class MapEncoder(MonStore store)
         foreach (string key in keys)
         {
             if (!scope.Wants(key) || !scope.Shows(store.Map, key)) { continue; }
-            entries.Add((key, store.TryGet(key, out StoreValue value) ? scope.View.PartOf(key, value) : null));
+            entries.Add((key, store.TryGet(key, out StoreValue value) ? scope.View.PartOf(store, key, value) : null));
         }
         return entries;
     }
@@ -214,7 +214,7 @@ internal sealed class MapEncoder(MonStore store)
         {
             if (MapKeys.IsSnap(key) && !scope.Wants(key)) { break; } // no later key is watched
             bool isSent = scope.Wants(key) && scope.Shows(store.Map, key);
-            if (isSent) { entries.Add((key, scope.View.PartOf(key, value))); }
+            if (isSent) { entries.Add((key, scope.View.PartOf(store, key, value))); }
         }
         return entries;
     }

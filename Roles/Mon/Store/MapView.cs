@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -24,7 +25,7 @@ internal sealed class MapView
     };
 
     /// <summary>For peers that may do nothing any more.</summary>
-    public static readonly MapView Nothing = new("") { HidesDisks = true };
+    public static readonly MapView Nothing = new("") { HidesDisks = true, HidesNames = true };
 
     private readonly SortedSet<uint> _pools = [];
     private readonly SortedSet<uint> _wholePools = [];
@@ -53,6 +54,9 @@ internal sealed class MapView
     /// <summary>True for a key that only uses images. It needs no details of the OSDs' machines.</summary>
     public bool HidesDisks { get; private set; }
 
+    /// <summary>True if hosts, racks and gateways are seen only by their aliases.</summary>
+    public bool HidesNames { get; private set; }
+
     public bool SeesClients { get; private init; }
     public bool SeesGateways { get; private set; }
 
@@ -65,6 +69,10 @@ internal sealed class MapView
     /// <summary>True if all images of some pool are seen.</summary>
     public bool SeesWholePools => SeesAll || _allImages || _wholePools.Count > 0;
 
+    /// <summary>True if a key has only rights to single pools or images.</summary>
+    public static bool IsLimited(ClientInfo client) =>
+        client.May == 0 && client.Grants.All(grant => grant.Pool is not null);
+
     /// <param name="map">Adds the pools from which the client's clones inherit, without their images.</param>
     public static MapView Of(ClientInfo client, ClusterMap? map = null)
     {
@@ -73,6 +81,7 @@ internal sealed class MapView
         bool seesStatus = isHost || client.Has(AuthRight.SeeStatus);
         MapView view = new("") { _allPools = seesStatus, SeesStatus = seesStatus, SeesGateways = seesStatus };
         view.HidesDisks = client.May == 0;
+        view.HidesNames = IsLimited(client) && !Sabotage.Is(SabotageKind.TenantSeesHosts);
         if (client.Has(AuthRight.Work)) { view._allPools = view._allImages = true; }
         foreach (AccessGrant grant in client.Grants)
         {
@@ -120,8 +129,9 @@ internal sealed class MapView
         || SeesAny(ImageOf.Find(map, key));
 
     /// <summary>Returns the part of a visible record that may be seen.</summary>
-    public StoreValue PartOf(string key, StoreValue value)
+    public StoreValue PartOf(MonStore store, string key, StoreValue value)
     {
+        if (HidesNames) { value = value with { Bytes = store.Names.Hide(key, value.Bytes) }; }
         if (!HidesDisks || !MapKeys.TryParseOsd(key, out _)) { return value; }
         OsdRecord osd = OsdRecord.Parser.ParseFrom(value.Bytes);
         (osd.Disk, osd.PlacedOn, osd.RunsOn, osd.FormerHosts, osd.DownReason) = (null, "", "", "", "");
@@ -151,6 +161,7 @@ internal sealed class MapView
             foreach (uint pool in _pools) { _ = text.Append(CultureInfo.InvariantCulture, $"{pool},"); }
         }
         if (!HidesDisks) { _ = text.Append('d'); }
+        if (HidesNames) { _ = text.Append('a'); }
         PoolSignature = text.ToString();
         _ = text.Append(_allImages ? ";*" : ";").Append(SeesGateways ? 'g' : '-');
         if (_makesSubsystems) { _ = text.Append('m'); }

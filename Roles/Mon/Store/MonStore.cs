@@ -45,6 +45,8 @@ internal sealed class MonStore
 
     public MappedImages Mapped { get; private set; } = new();
 
+    public NameMask Names => field ??= new NameMask(this);
+
     public BackupTable Backups { get; private set; } = new();
 
     /// <summary>All keys and their values, in order of the keys.</summary>

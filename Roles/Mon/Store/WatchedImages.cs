@@ -102,7 +102,7 @@ internal sealed class WatchedImages(MonStore store, ControlSession session, Watc
             string key = MapKeys.Image(new ImageId(image));
             bool isShown = store.TryGet(key, out StoreValue value) && scope.Shows(store.Map, key);
             _ = isShown ? _ids.Add(image) : _ids.Remove(image);
-            entries.Add((key, isShown ? value : null));
+            entries.Add((key, isShown ? scope.View.PartOf(store, key, value) : null));
         }
         return entries;
     }

@@ -86,8 +86,11 @@ internal sealed class Registration(ClusterSession session, string name, IReadOnl
             if (_isStopping) { return; }
             if (reply.Status is ControlStatus.StatusPermission or ControlStatus.StatusExists && !session.Mon.IsRefused)
             {
-                bool isReplaced = session.Mon.Map.Fabrics.TryGetGateway(name, out GatewayInfo? known)
-                    && known.Instance != session.Instance;
+                FabricsMap fabrics = session.Mon.Map.Fabrics;
+                // The map of a limited key has aliases instead of names.
+                bool isKnown = fabrics.TryGetGateway(name, out GatewayInfo? known)
+                    || fabrics.TryGetGatewayOf(session.Instance, out known);
+                bool isReplaced = isKnown && known!.Instance != session.Instance;
                 if (isReplaced || reply.Status is ControlStatus.StatusExists)
                 {
                     onLost(reply.Text);

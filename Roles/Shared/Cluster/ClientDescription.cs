@@ -22,6 +22,20 @@ internal static class ClientDescription
         return from >= 0 && to > from + BeforeHost.Length ? description[(from + BeforeHost.Length)..to] : "";
     }
 
+    /// <summary>Replaces the host of each description in a text.</summary>
+    public static string ReplaceHosts(string text, Func<string, string> replace)
+    {
+        string[] parts = text.Split(BeforePid);
+        for (int i = 0; i < parts.Length - 1; i++)
+        {
+            int at = parts[i].LastIndexOf(BeforeHost, StringComparison.Ordinal);
+            if (at < 0) { continue; }
+            int from = at + BeforeHost.Length;
+            parts[i] = parts[i][..from] + replace(parts[i][from..]);
+        }
+        return string.Join(BeforePid, parts);
+    }
+
     /// <summary>Returns the pid, or null unless the client runs on a host with this machine's name.</summary>
     public static int? LocalPidIn(string description) =>
         description.Split(BeforeHost + Environment.MachineName + BeforePid) is [_, .., string number]

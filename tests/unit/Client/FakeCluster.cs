@@ -533,6 +533,8 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     // ---- IImageAuthority ----
 
+    public PlaceAliases? OwnPlace { get; init; }
+
     public void AddListener(IRouteListener listener, ImageId image) => _listeners.Add(listener);
 
     public void NotifyAllUntil(Epoch epoch) => AwaitedEpoch = epoch;

@@ -1,5 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Xunit;
@@ -10,9 +11,10 @@ namespace Fastblock.Tests.Unit.Client;
 /// one cannot serve. Method: three OSDs on hosts 0 to 2, of which 0 and 1 share a rack. OSD 0 leads every PG.</summary>
 public sealed class NearestReadTests
 {
-    private static ClientBench Open(string host, string rack, HelloFeatures features = HelloFeatures.ReplicaReads)
+    private static ClientBench Open(string host, string rack, HelloFeatures features = HelloFeatures.ReplicaReads,
+        PlaceAliases? aliases = null)
     {
-        FakeCluster cluster = new() { Features = features };
+        FakeCluster cluster = new() { Features = features, OwnPlace = aliases };
         System.Array.Clear(cluster.Leaders);
         ClientBench bench = ClientBench.Opened(cluster,
             new ImageClientOptions { Place = new ClientLocation(host, rack) });
@@ -41,6 +43,15 @@ public sealed class NearestReadTests
     {
         ClientBench bench = Open(host, rack);
         Assert.Equal(10, ReadTen(bench)[expected]);
+    }
+
+    [Theory]
+    [InlineData("host2", "rack9")]
+    [InlineData("host9", "rack1")]
+    public void Finds_its_place_in_a_map_with_aliases(string host, string rack)
+    {
+        ClientBench bench = Open("mine", "ours", aliases: new PlaceAliases { Hosts = { host }, Rack = rack });
+        Assert.Equal(10, ReadTen(bench)[2]);
     }
 
     /// <summary>An older OSD would end the connection over a flag that it does not know.</summary>

@@ -14,6 +14,9 @@ internal interface IImageAuthority
     /// <summary>The newest map that has been received; updated in place.</summary>
     ClusterMap Map { get; }
 
+    /// <inheritdoc cref="Monitors.MonClient.OwnPlace"/>
+    PlaceAliases? OwnPlace => null;
+
     /// <summary>Features that the client announces and uses. With fewer, it acts like an older version.</summary>
     HelloFeatures OwnFeatures => AnnouncedFeatures.OfClient;
 

@@ -40,6 +40,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
 
     public ClusterMap Map => _mons.Map;
 
+    public PlaceAliases? OwnPlace => _mons.OwnPlace;
+
     public HelloFeatures OwnFeatures { get; init; } = AnnouncedFeatures.OfClient;
 
     /// <summary>The only owner from which an image is taken over; Guid.Empty = any owner.</summary>

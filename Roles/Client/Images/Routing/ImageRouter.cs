@@ -206,8 +206,8 @@ internal sealed class ImageRouter
 
     /// <summary>Same as <see cref="ClientLocation.DistanceTo"/>.</summary>
     public int DistanceTo(OsdId osd) =>
-        Options.Place is { } place && Map.TryGetOsd(osd, out OsdInfo? info) ? place.DistanceTo(info)
-            : ClientLocation.Elsewhere;
+        Options.Place is { } place && Map.TryGetOsd(osd, out OsdInfo? info)
+            ? place.DistanceTo(info, _links.Authority.OwnPlace) : ClientLocation.Elsewhere;
 
     /// <summary>Returns the link to a PG's shard on one OSD, which the image uses from now on.</summary>
     public OsdLink LinkOf(OsdId osd, PgInfo pg)
