@@ -739,6 +739,15 @@ internal enum SabotageKind
     /// <summary>The removal of an NVMe host ends when the monitors have noted it.</summary>
     RemovalNotAwaited,
 
+    /// <summary>The removal of an NVMe host succeeds before the PGs have logged its epoch.</summary>
+    WithdrawalNotLogged,
+
+    /// <summary>An OSD judges readers by its map alone.</summary>
+    LoggedWithdrawalIgnored,
+
+    /// <summary>The stored form of a session lacks its withdrawal.</summary>
+    WithdrawalNotStored,
+
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 

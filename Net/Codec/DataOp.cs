@@ -42,6 +42,10 @@ internal enum DataOp : byte
     /// cluster whose blocks have sums: older versions know neither the request nor its entry.</summary>
     Cancel = 11,
 
+    /// <summary>Logs the epoch of the map in which readers have lost the image, so that a replica that lacks this map
+    /// refuses them, too. Needs no session. Only in a cluster with the level of 0.5.0.</summary>
+    Withdraw = 12,
+
     /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.
     /// Only for an OSD that has announced <see cref="HelloFeatures.ObjectLists"/>.</summary>
     ListObjects = 16,

@@ -53,7 +53,7 @@ internal ref struct DataRequest
     public ulong Stamp;
 
     /// <summary>BlockMap and ListObjects: an earlier snapshot, or 0. The answer then names what has changed since.
-    /// Travels in the place of <see cref="LowestUnfinished"/>.</summary>
+    /// Withdraw: the epoch to log. Travels in the place of <see cref="LowestUnfinished"/>.</summary>
     public ulong Since;
 
     /// <summary>Reads of a snapshot: the clone whose rights count; 0 = those to the image itself.</summary>
@@ -88,7 +88,7 @@ internal ref struct DataRequest
         _ => 0,
     };
 
-    private readonly bool HasSince => Op is DataOp.BlockMap or DataOp.ListObjects;
+    private readonly bool HasSince => Op is DataOp.BlockMap or DataOp.ListObjects or DataOp.Withdraw;
 
     /// <summary>Serialises the request.</summary>
     /// <returns>The number of bytes written.</returns>
@@ -188,6 +188,8 @@ internal ref struct DataRequest
         return Op switch
         {
             DataOp.OpenSession or DataOp.CloseSession => (OffsetBytes | LengthBytes) == 0 && OwnerGeneration != 0,
+            DataOp.Withdraw => (OffsetBytes | LengthBytes) == 0 && OwnerGeneration == 0
+                && Since != 0 && Since <= Epoch.Value,
             DataOp.Cancel => (OffsetBytes | LengthBytes) == 0 && !Object.IsMask,
             DataOp.Read or DataOp.Write => LengthBytes != 0 && Blocks <= DataLimits.MaxBlocks,
             DataOp.CompareAndWrite => Blocks == 1 && Sequence != ulong.MaxValue,

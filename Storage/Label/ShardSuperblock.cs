@@ -39,8 +39,11 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: the checksum of a block may be its sum instead of its plain CRC.</summary>
     public const ulong Sums = 16;
 
+    /// <summary>Refuse feature: entries and sessions may have the epoch of a withdrawal.</summary>
+    public const ulong Withdrawals = 1UL << 14;
+
     public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges
-        | Extended | Sums;
+        | Extended | Sums | Withdrawals;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

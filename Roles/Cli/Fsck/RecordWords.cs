@@ -211,6 +211,7 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
             .With("size_bytes", NumberAt(value, 2)).With("lowest_unfinished", NumberAt(value, 3))
             .With("open", (state & 1) != 0 ? "yes" : "no").With("as_of", NumberAt(value, 5));
         if ((state & 2) != 0) { _ = row.With("flat", "yes"); }
+        if ((state & 4) != 0) { _ = row.With("withdrawn_at", NumberAt(value[^sizeof(ulong)..], 0)); }
         if (state >> 8 != 0) { _ = row.With("fellow_count", state >> 8); }
     }
 
@@ -235,6 +236,7 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
             _ = row.With("owner_generation", op.OwnerGeneration).With("sequence", op.Sequence);
         }
         if (op.ImageBytes > 0) { _ = row.With("image_bytes", op.ImageBytes); }
+        if (op.Kind is PgOpKind.Withdrawal) { _ = row.With("withdrawn_at", op.Sequence); }
         if (op.IsFill) { _ = row.With("fill", "yes"); }
         if ((op.Flags & PgOpHeader.Flat) != 0) { _ = row.With("flat", "yes"); }
         if (op.CarriesSums) { _ = row.With("sums", "yes"); }

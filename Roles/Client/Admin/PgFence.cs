@@ -12,18 +12,20 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Client.Admin;
 
-/// <summary>Carries out one <see cref="FenceOrder"/>. It owns nothing, so it disturbs no newer owner, and leaves
-/// nothing behind when it is killed.</summary>
+/// <summary>Carries out one <see cref="FenceOrder"/> or <see cref="ReadFence"/>. It owns nothing, so it disturbs no
+/// newer owner, and leaves nothing behind when it is killed.</summary>
 internal sealed class PgFence : IRequestListener, IRouteListener
 {
     private readonly OsdLinks _links;
-    private readonly OpenImage _image = new() { OnlyFences = true };
+    private readonly OpenImage _image;
     private readonly ImageRouter _router;
     private readonly SessionRound _round;
 
-    public PgFence(OsdLinks links, ImageInfo image, FenceOrder order)
+    /// <param name="withdrawnAt">Epoch to log instead of opening a session; 0 = none.</param>
+    public PgFence(OsdLinks links, ImageInfo image, FenceOrder order, ulong withdrawnAt = 0)
     {
         _links = links;
+        _image = new OpenImage { OnlyFences = true, WithdrawnAt = withdrawnAt };
         _image.Follow(image);
         (_image.Name, _image.GrantedGeneration) = (links.Map.FullName(image.Id), order.Generation);
         _image.Fellows = order.Fellows.Count > 0 ? [.. order.Fellows] : null;
@@ -32,8 +34,16 @@ internal sealed class PgFence : IRequestListener, IRouteListener
     }
 
     /// <summary>Carries out an order of the monitors. The links' map must be as new as their answer.</summary>
-    public static async ReactorTask<ControlReply> TellAsync(OsdLinks links, ImageId id, FenceOrder? order,
-        long deadlineNanos)
+    public static ReactorTask<ControlReply> TellAsync(OsdLinks links, ImageId id, FenceOrder? order,
+        long deadlineNanos) => TellAsync(links, id, order, withdrawnAt: 0, deadlineNanos);
+
+    /// <summary>Makes every PG refuse the readers whose maps are older than an epoch. The links' map must have that
+    /// epoch, and the cluster this release's level.</summary>
+    public static ReactorTask<ControlReply> TellAsync(OsdLinks links, ReadFence fence, long deadlineNanos) =>
+        TellAsync(links, new ImageId(fence.Image), new FenceOrder(), fence.Epoch, deadlineNanos);
+
+    private static async ReactorTask<ControlReply> TellAsync(OsdLinks links, ImageId id, FenceOrder? order,
+        ulong withdrawnAt, long deadlineNanos)
     {
         if (!await links.Authority.WatchImageAsync(id, deadlineNanos))
         {
@@ -44,7 +54,7 @@ internal sealed class PgFence : IRequestListener, IRouteListener
         {
             return ControlCodec.Reply(ControlStatus.StatusFailed, "the map does not fit their answer");
         }
-        ImageOpenResult told = await new PgFence(links, image, order).RunAsync(pool, deadlineNanos);
+        ImageOpenResult told = await new PgFence(links, image, order, withdrawnAt).RunAsync(pool, deadlineNanos);
         return told.IsOk ? new ControlReply() : ControlCodec.Reply(told.Status switch
         {
             Errno.TimedOut => ControlStatus.StatusTimeout,
@@ -53,14 +63,15 @@ internal sealed class PgFence : IRequestListener, IRouteListener
         }, told.Text);
     }
 
-    /// <returns>Success if every PG has a session of the generation, or a newer one, or the image is gone.</returns>
+    /// <returns>Success if every PG has the generation or the epoch, or a newer one, or the image is gone.</returns>
     public async ReactorTask<ImageOpenResult> RunAsync(PoolInfo pool, long deadlineNanos)
     {
         if (!_router.TryStart()) { return new ImageOpenResult(Errno.NoBuffers, "no buffer is free"); }
         _router.UsePool(pool, areOpen: false);
         _links.Authority.AddListener(this, _image.Id);
         _router.OnMapChanged(pgs: null);
-        Errno status = await _round.AskAllAsync(DataOp.OpenSession, deadlineNanos);
+        DataOp op = _image.WithdrawnAt == 0 ? DataOp.OpenSession : DataOp.Withdraw;
+        Errno status = await _round.AskAllAsync(op, deadlineNanos);
         string text = status is Errno.TimedOut ? _round.WaitingText : ErrnoText.Of(status);
         await _links.Reactor.Delay(1); // the round may have ended inside the handler of a link
         _image.Fault = Errno.ShutDown;

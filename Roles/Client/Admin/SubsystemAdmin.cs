@@ -9,7 +9,7 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Client.Admin;
 
-/// <summary>Changes a subsystem. If hosts lose volumes by that, the answer comes when no write of theirs can succeed
+/// <summary>Changes a subsystem. If hosts lose volumes by that, the answer comes when no I/O of theirs can succeed
 /// any more (docs/design/front-ends.md, "Withdrawals").</summary>
 /// <param name="calls">Its time limit holds for each whole operation.</param>
 internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
@@ -22,7 +22,7 @@ internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
     private long Now => links.Reactor.NowNanos;
 
     /// <returns>The monitors' answer to the request.</returns>
-    /// <exception cref="OperatorException">The change is made, but a removed host may still write.</exception>
+    /// <exception cref="OperatorException">The change is made, but a removed host may still write or read.</exception>
     public async ReactorTask<ControlReply> ChangeAsync(ControlRequest request)
     {
         long deadline = Now + calls.TimeoutNanos;
@@ -40,7 +40,7 @@ internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
         {
             throw OperatorException.FromReply(
                 ControlCodec.Reply(settled.Status, $"{settled.Text}; repeat the command", settled.Code),
-                "the monitors have the change, but a removed host may still write");
+                "the monitors have the change, but a removed host may still write or read");
         }
         return reply;
     }
@@ -54,11 +54,11 @@ internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
             request.Fence = Now >= fenceNanos;
             ControlReply reply = await calls.Within(deadline - Now).TryAsync(new() { Withdrawal = request });
             if (UnknownRequest.Is(reply)) { return new ControlReply(); } // older monitors follow no gateway
-            if (reply.WithdrawalResult is not { } result || result is { Gateways.Count: 0, Fences.Count: 0 })
-            {
-                return reply;
-            }
-            if (result.Fences.Count == 0) { await links.Reactor.Delay(pause = Math.Min(2 * pause, LongestPauseNanos)); }
+            if (reply.WithdrawalResult is not { } result) { return reply; }
+            if (Sabotage.Is(SabotageKind.WithdrawalNotLogged)) { result.ReadFences.Clear(); }
+            bool hasFences = result.Fences.Count + result.ReadFences.Count > 0;
+            if (!hasFences && result.Gateways.Count == 0) { return reply; }
+            if (!hasFences) { await links.Reactor.Delay(pause = Math.Min(2 * pause, LongestPauseNanos)); }
             else if (!await calls.Mon.WaitForEpochAsync(new Epoch(reply.Revision), deadline - Now))
             {
                 return ControlCodec.Reply(ControlStatus.StatusTimeout, "the new map did not come in time");
@@ -68,7 +68,13 @@ internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
                 ControlReply told = await PgFence.TellAsync(links, new ImageId(fence.Image), fence.Order, deadline);
                 if (told.Status is not ControlStatus.StatusOk) { return told; }
             }
+            foreach (ReadFence fence in result.ReadFences)
+            {
+                ControlReply told = await PgFence.TellAsync(links, fence, deadline);
+                if (told.Status is not ControlStatus.StatusOk) { return told; }
+            }
             request = new() { Subsystem = subsystem, UpTo = result.UpTo };
+            request.Logged.AddRange(result.ReadFences.Select(one => one.Image));
             request.Told.AddRange(result.Fences.Select(one => one.Image));
         }
     }

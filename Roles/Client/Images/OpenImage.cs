@@ -47,6 +47,9 @@ internal sealed class OpenImage
     /// <summary>True if sessions are opened only to end older ones. A PG with a newer one has done that.</summary>
     public bool OnlyFences { get; init; }
 
+    /// <summary>The epoch that a fence of readers logs; 0 = this is none.</summary>
+    public ulong WithdrawnAt { get; init; }
+
     /// <summary>True if no other client can change the contents.</summary>
     public bool IsSoleWriter => Generation != 0 && Fellows is null;
 

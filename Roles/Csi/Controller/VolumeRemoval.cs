@@ -3,6 +3,7 @@ using System.Linq;
 using System.Threading;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Csi.Calls;
@@ -124,6 +125,23 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
             new ControlRequest { SessionList = new() { Image = volume.Id } }).SessionListResult;
     }
 
+    /// <summary>A reader that has missed the deletion would take discarded blocks for zeros, at an OSD that has missed
+    /// it, too.</summary>
+    private void FenceReaders(KnownVolume volume)
+    {
+        ReadFence fence = new() { Image = volume.Id };
+        bool canLog = false;
+        cluster.Look(map =>
+        {
+            canLog = map.Cluster!.HasOwnLevel;
+            _ = map.TryGetImage(volume.Image.Id, out ImageInfo? image);
+            fence.Epoch = (image?.Changed ?? map.Epoch).Value;
+        }, volume.Spec);
+        if (!canLog) { return; }
+        cluster.Ask($"{volume.Spec} keeps its blocks until all its PGs know of its deletion",
+            () => PgFence.TellAsync(cluster.Links, fence, cluster.Session.Reactor.NowNanos + cluster.TimeoutNanos));
+    }
+
     /// <summary>Marks an image that snapshots or clones keep, and frees the blocks that only the volume had. A pool
     /// with a grace time keeps those, so that the deletion can be undone.</summary>
     /// <param name="attempt">The refusal of its removal, if that was tried.</param>
@@ -140,6 +158,7 @@ internal sealed class VolumeRemoval(ClusterLink cluster, Catalog catalog, BusyNa
         }
         bool isEmptied = contents is not null || volume.Image.IsEmptied;
         catalog.Label(volume, CsiLabels.Deleted, isEmptied ? LabelRules.Emptied.Value : "true");
+        if (contents is not null) { FenceReaders(volume); }
         try { contents?.Discard(); }
         catch (OperatorException error) when (error.Code is ExitCode.WrongState) { Tell(error.Message); } // no room
 

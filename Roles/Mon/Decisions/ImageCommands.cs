@@ -168,9 +168,11 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
                 .With(ErrorCode.WouldShrink);
         }
         if (AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
-        if (image.MayHaveData && !image.IsShrinking && TooManyFreeing(image.Pool) is { } tooMany) { return tooMany; }
+        // A withdrawal gives even an empty image sessions, which must learn of the cut.
+        bool isKnownToPgs = image.MayHaveData || image.WithdrawnAt != 0;
+        if (isKnownToPgs && !image.IsShrinking && TooManyFreeing(image.Pool) is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
-        changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = image.MayHaveData });
+        changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = isKnownToPgs });
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
             image.MayHaveData ? FreedBehind(image, "lay beyond") : ""));
     }

@@ -12,7 +12,7 @@ using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Follows volumes that hosts have lost, until no gateway can write to them for those hosts
+/// <summary>Follows volumes that hosts have lost, until no gateway can read or write them for those hosts
 /// (docs/design/front-ends.md, "Withdrawals").</summary>
 internal sealed class Withdrawals(MonFacts facts)
 {
@@ -23,10 +23,12 @@ internal sealed class Withdrawals(MonFacts facts)
     /// <summary>Adds a withdrawal to the changes that cause it, and forgets those that are complete.</summary>
     public void Note(MonChanges changes, string nqn, IReadOnlyList<NamespaceInfo> volumes)
     {
+        SortedSet<ulong> unlogged = [];
         foreach (NamespaceInfo volume in Map.Fabrics.Gateways.Count > 0 ? volumes : [])
         {
             if (!Map.TryGetImage(volume.Image, out ImageInfo? image) || !image.IsNamed) { continue; }
             changes.Put(image with { WithdrawnAt = facts.Store.Revision + 1 }); // OSDs then refuse older readers
+            if (Map.Cluster!.HasOwnLevel) { _ = unlogged.Add(image.Id.Value); }
         }
         WithdrawalsRecord record = Read();
         record.All.Add(new WithdrawalRecord
@@ -34,11 +36,12 @@ internal sealed class Withdrawals(MonFacts facts)
             Nqn = nqn,
             Epoch = facts.Store.Revision + 1,
             Images = { volumes.Where(one => one.Snapshot == 0).Select(one => one.Image.Value) },
+            Unlogged = { unlogged },
         });
         Write(changes, record);
     }
 
-    /// <summary>Names the gateways to wait for, or orders fences. An answer with neither ends the wait.</summary>
+    /// <summary>Names the gateways to wait for, or orders fences. An answer with none of these ends the wait.</summary>
     /// <param name="client">Null = the peer may do everything. Others get only the images that they manage.</param>
     public MonVerdict Settle(WithdrawalRequest request, ClientInfo? client, long nowNanos)
     {
@@ -57,7 +60,9 @@ internal sealed class Withdrawals(MonFacts facts)
             }
         }
         MonChanges changes = new(facts.Store);
-        if (told.Count > 0) { Write(changes, record); }
+        List<WithdrawalRecord> asked = [.. record.All.Where(one => one.Nqn == nqn && one.Epoch <= result.UpTo)];
+        result.ReadFences.AddRange(SettleReads(asked, [.. request.Logged], client));
+        if (told.Count + request.Logged.Count > 0) { Write(changes, record); }
         if (open.Count > 0 && !request.Fence)
         {
             result.Gateways.AddRange(Behind(open.Values.Max(one => one.Epoch))
@@ -69,6 +74,33 @@ internal sealed class Withdrawals(MonFacts facts)
         }
         ControlReply reply = new() { WithdrawalResult = result };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
+    }
+
+    /// <summary>Drops the images whose PGs have the epoch, and returns the next fences for the others.</summary>
+    private IEnumerable<ReadFence> SettleReads(List<WithdrawalRecord> asked, HashSet<ulong> logged, ClientInfo? client)
+    {
+        SortedDictionary<ulong, ulong> epochs = [];
+        foreach (WithdrawalRecord one in asked)
+        {
+            foreach (ImageInfo image in UnloggedImagesOf(one))
+            {
+                if (client?.Allows(AuthLevel.Manage, image.Pool, image.Id) is false) { continue; }
+                if (logged.Contains(image.Id.Value)) { _ = one.Unlogged.Remove(image.Id.Value); }
+                else { epochs[image.Id.Value] = one.Epoch; } // the newest comes last, and covers the others
+            }
+        }
+        return epochs.Take(FencesOfReply).Select(one => new ReadFence { Image = one.Key, Epoch = one.Value });
+    }
+
+    /// <summary>No report of a gateway ends this: one that was forgotten meanwhile may still run.</summary>
+    private List<ImageInfo> UnloggedImagesOf(WithdrawalRecord withdrawal)
+    {
+        List<ImageInfo> images = [];
+        foreach (ulong id in withdrawal.Unlogged)
+        {
+            if (Map.TryGetImage(new ImageId(id), out ImageInfo? image) && image.IsNamed) { images.Add(image); }
+        }
+        return images;
     }
 
     /// <summary>An owner that stays keeps its generation: the fence then completes the owner's own round.</summary>
@@ -113,24 +145,28 @@ internal sealed class Withdrawals(MonFacts facts)
         && ProtoReader.TryParse(WithdrawalsRecord.Parser, value.Bytes, out WithdrawalsRecord record) ? record : new();
 
     /// <summary>Stores the withdrawals that are still open. If they do not fit, the tenant with the most loses
-    /// its oldest.</summary>
+    /// its oldest. Those without open writes go first, since clients of 0.4.0 never complete them.</summary>
     private void Write(MonChanges changes, WithdrawalsRecord record)
     {
         WithdrawalsRecord kept = new();
         foreach (WithdrawalRecord one in record.All)
         {
-            if (OpenImagesOf(one) is not { Count: > 0 } open) { continue; }
+            List<ImageInfo> open = OpenImagesOf(one), unlogged = UnloggedImagesOf(one);
+            if (open.Count + unlogged.Count == 0) { continue; }
             kept.All.Add(new WithdrawalRecord
             {
                 Nqn = one.Nqn,
                 Epoch = one.Epoch,
                 Images = { open.Select(image => image.Id.Value) },
+                Unlogged = { unlogged.Select(image => image.Id.Value) },
             });
         }
         while (kept.CalculateSize() > ClusterLimits.MaxSubsystemBytes)
         {
-            _ = kept.All.Remove(kept.All.GroupBy(one => TenantPart.OfImage(Map, one.Images[0]).Pool)
-                .MaxBy(all => all.Sum(one => one.CalculateSize()))!.First());
+            IEnumerable<WithdrawalRecord> most = kept.All
+                .GroupBy(one => TenantPart.OfImage(Map, one.Images.Concat(one.Unlogged).First()).Pool)
+                .MaxBy(all => all.Sum(one => one.CalculateSize()))!;
+            _ = kept.All.Remove(most.FirstOrDefault(one => one.Images.Count == 0) ?? most.First());
         }
         byte[] bytes = kept.ToByteArray();
         bool isStored = facts.Store.TryGet(StoreKeys.Withdrawals, out StoreValue before);

@@ -58,7 +58,7 @@ internal static class StoreKeys
     /// <summary>The same for gateways of one image.</summary>
     public const string NsidOffers = "nsid/offer/";
 
-    /// <summary>WithdrawalsRecord: volumes that a gateway may still write to for a removed host.</summary>
+    /// <summary>WithdrawalsRecord: volumes that a gateway may still use for a removed host.</summary>
     public const string Withdrawals = "withdrawals";
 
     /// <summary>Outcomes of commands, by number.</summary>

@@ -150,7 +150,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
         DataStatus refusal =
             _pg.Images.FindImage(op.Target.Image, op.Epoch, out ulong sizeBytes, out ulong sizeGeneration);
         if (op.Op is not (DataOp.Read or DataOp.BlockMap or DataOp.ListObjects)) { refusal = DataStatus.Again; }
-        if (refusal == DataStatus.Ok) { refusal = OutdatedReaders.Judge(_shard.Map, op); }
+        if (refusal == DataStatus.Ok) { refusal = OutdatedReaders.Judge(_shard.Map, _pg.Sessions, op); }
         if (refusal == DataStatus.Ok && op.NamesSnapshot) { refusal = _snapshots.Admit(op); }
         // A snapshot may be larger than its image is now.
         if (refusal == DataStatus.Ok && op.Op != DataOp.ListObjects && op.Stamp == 0)

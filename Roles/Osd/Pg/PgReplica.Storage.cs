@@ -169,6 +169,10 @@ internal sealed partial class PgReplica : ILogListener
         {
             return Errno.Again;
         }
+        if (Received.Images.Exists(static session => session.WithdrawnAt != 0) && !_shard.Format.TryKeepWithdrawals())
+        {
+            return Errno.Again;
+        }
         _sessions.TakeOver(Received, from.Index.Value);
         Splits.OnSessionsReplaced();
         Errno status = StoreAll(listener: null, cleaning: false, out _);

@@ -118,6 +118,10 @@ internal sealed partial class PgReplica : IStateMachine
         {
             return Errno.Again;
         }
+        if (op.Kind == PgOpKind.Withdrawal && Group is not null && !_shard.Format.TryKeepWithdrawals())
+        {
+            return Errno.Again;
+        }
         bool isNewFormat = entry.Header.Length > PgOpHeader.SizeBytes;
         if (isNewFormat && Group is not null && !_shard.Format.TryKeepSnapshots()) { return Errno.Again; }
         if (op.Stamp != 0 && op.Kind != PgOpKind.Write && op.HasRange && Group is not null

@@ -181,7 +181,8 @@ internal abstract class PgShard
     }
 
     private static bool IsOutside(PgReplica pg, in DataRequest request) =>
-        request.Op is DataOp.OpenSession or DataOp.CloseSession or DataOp.ListObjects ? !pg.Range.Meets(request.Image)
+        request.Op is DataOp.OpenSession or DataOp.CloseSession or DataOp.ListObjects or DataOp.Withdraw
+        ? !pg.Range.Meets(request.Image)
         : !pg.Range.Covers(request.Object) && !Sabotage.Is(SabotageKind.SplitServesOldRange);
 
     public static RaftMembers MembersOf(IReadOnlyList<PgMember> voters, IReadOnlyList<PgMember> learners)

@@ -112,7 +112,8 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
     /// <summary>Leader: sets the stamp of an entry, right before it is proposed.</summary>
     public void Choose(ref PgOpHeader header)
     {
-        if (header.Kind is PgOpKind.Rewrite or PgOpKind.PurgeImage or PgOpKind.CloseSession or PgOpKind.Cancel)
+        if (header.Kind is PgOpKind.Rewrite or PgOpKind.PurgeImage or PgOpKind.CloseSession or PgOpKind.Cancel
+            or PgOpKind.Withdrawal)
         {
             return;
         }

@@ -55,7 +55,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Images.FindImage(header.ImageId, request.Epoch, out header.ImageBytes, out header.SizeGeneration);
         // A first session takes the size and the number of cuts from the map, which must be at least as new as the
         // client's.
-        if (request.Op is DataOp.OpenSession or DataOp.Fill && request.Epoch > _shard.Map.Epoch
+        if (request.Op is DataOp.OpenSession or DataOp.Fill or DataOp.Withdraw && request.Epoch > _shard.Map.Epoch
             && _pg.Sessions.Find(header.ImageId) is null)
         {
             refusal = DataStatus.Again;
@@ -67,6 +67,10 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         if (request.Op == DataOp.Cancel && !_shard.Sums.AreWanted) // an older replica could not read the entry
         {
             refusal = request.Epoch > _shard.Map.Epoch ? DataStatus.Again : DataStatus.NotSupported;
+        }
+        if (request.Op == DataOp.Withdraw && refusal == DataStatus.Ok)
+        {
+            refusal = OutdatedReaders.JudgeWithdrawal(_shard, in request);
         }
         if (refusal != DataStatus.Ok)
         {
@@ -186,6 +190,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             DataOp.OpenSession => PgOpKind.OpenSession,
             DataOp.CloseSession => PgOpKind.CloseSession,
             DataOp.Cancel => PgOpKind.Cancel,
+            DataOp.Withdraw => PgOpKind.Withdrawal,
             DataOp.Write or DataOp.CompareAndWrite or DataOp.Fill or DataOp.Mask => PgOpKind.Write,
             _ => (request.OffsetBytes | request.LengthBytes) % Units.BlockBytes == 0 ? PgOpKind.Discard
                 : PgOpKind.WriteZeroes,
@@ -200,7 +205,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         ObjectIndex = request.Op == DataOp.Mask ? request.Object.ToMask().Index : request.ObjectIndex,
         Image = request.Image.Value,
         OwnerGeneration = request.OwnerGeneration,
-        Sequence = request.Sequence,
+        Sequence = request.Op == DataOp.Withdraw ? request.Since : request.Sequence,
         LowestUnfinished = request.LowestUnfinished,
         FirstBlock = request.Op == DataOp.Mask ? 0 : request.FirstBlock,
         Blocks = request.Op == DataOp.Mask ? 1 : request.Blocks,
@@ -325,7 +330,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             return;
         }
         // These make a session, and so would bring back an image whose purge has overtaken them.
-        if ((op.Header.IsFill || op.Header.Kind == PgOpKind.OpenSession)
+        if ((op.Header.IsFill || op.Header.Kind is PgOpKind.OpenSession or PgOpKind.Withdrawal)
             && _pg.Images.FindImage(op.Header.ImageId, default, out _, out _) != DataStatus.Ok)
         {
             Finish(op, DataStatus.Again);

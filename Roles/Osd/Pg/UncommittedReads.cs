@@ -44,6 +44,7 @@ internal static class UncommittedReads
                 && op.FirstBlock < read.From + read.Count && read.From < op.FirstBlock + op.Blocks),
         // A map names the newest writer. By that a clone's reader knows that it may still read the parent.
         PgOpKind.OpenSession or PgOpKind.CloseSession when read.OwnerGeneration == 0 => read.Op == DataOp.BlockMap,
+        PgOpKind.Withdrawal => read.OwnerGeneration == 0 && read.Epoch.Value < op.Sequence,
         PgOpKind.OpenSession => op.OwnerGeneration > read.OwnerGeneration,
         PgOpKind.CloseSession => op.OwnerGeneration == read.OwnerGeneration,
         _ => true, // the image's size, or its list of objects

@@ -18,12 +18,12 @@ internal sealed class ImageSession(ImageId image)
 
     /// <summary>Longest stored form: numbers, and the window of each open writer.</summary>
     public const int MaxStoredBytes =
-        StampedNumbersBytes + SessionWindow.BitsBytes + (DataLimits.MaxFellows * FellowBytes);
+        StampedNumbersBytes + sizeof(ulong) + SessionWindow.BitsBytes + (DataLimits.MaxFellows * FellowBytes);
 
     private const int FellowBytes = 16 + SessionWindow.BitsBytes;
 
     // The stored state has these flags in its first byte, and the number of fellows in its second.
-    private const ulong OpenFlag = 1, FlatFlag = 2;
+    private const ulong OpenFlag = 1, FlatFlag = 2, WithdrawnFlag = 4;
 
     private const int NumbersBytes = 56;
 
@@ -58,10 +58,14 @@ internal sealed class ImageSession(ImageId image)
 
     /// <summary>Length of the stored form.</summary>
     public int StoredBytes => (Stamp == 0 ? NumbersBytes : StampedNumbersBytes)
-        + (IsOpen ? SessionWindow.BitsBytes : 0) + (_fellows.Length * FellowBytes);
+        + (IsOpen ? SessionWindow.BitsBytes : 0) + (_fellows.Length * FellowBytes)
+        + (WithdrawnAt == 0 ? 0 : sizeof(ulong));
 
     /// <summary>Highest stamp of the applied entries. No later entry changes a snapshot up to this id.</summary>
     public ulong Stamp { get; set; }
+
+    /// <summary>Epoch of the newest map in which readers have lost the image; 0 = none.</summary>
+    public ulong WithdrawnAt { get; set; }
 
     /// <summary>Index of the last entry that the loaded session covers. The session may have been stored later
     /// than the PG's state record.</summary>
@@ -200,8 +204,9 @@ internal sealed class ImageSession(ImageId image)
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[16..], SizeBytes);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[24..], LowestUnfinished);
         SessionWindow[] fellows = Sabotage.Is(SabotageKind.WritersNotStored) ? [] : _fellows;
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..],
-            (IsOpen ? OpenFlag : 0) | (IsFlat ? FlatFlag : 0) | ((ulong)fellows.Length << 8));
+        bool isWithdrawn = WithdrawnAt != 0 && !Sabotage.Is(SabotageKind.WithdrawalNotStored);
+        ulong flags = (IsOpen ? OpenFlag : 0) | (IsFlat ? FlatFlag : 0) | (isWithdrawn ? WithdrawnFlag : 0);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], flags | ((ulong)fellows.Length << 8));
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], asOf);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[48..], SizeGeneration);
         int numbers = Stamp == 0 ? NumbersBytes : StampedNumbersBytes;
@@ -215,7 +220,9 @@ internal sealed class ImageSession(ImageId image)
             one.Bits.CopyTo(bytes[(at + 16)..]);
             at += FellowBytes;
         }
-        return at;
+        if (!isWithdrawn) { return at; }
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[at..], WithdrawnAt);
+        return at + sizeof(ulong);
     }
 
     /// <summary>Reads the stored form, from disk or from another replica.</summary>
@@ -224,7 +231,17 @@ internal sealed class ImageSession(ImageId image)
         session = new ImageSession(default);
         if (bytes.Length < OldNumbersBytes) { return false; }
         ulong state = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]);
-        if ((state & 0xFF) > (OpenFlag | FlatFlag) || state >> 8 > DataLimits.MaxFellows) { return false; }
+        if ((state & 0xFF) > (OpenFlag | FlatFlag | WithdrawnFlag) || state >> 8 > DataLimits.MaxFellows)
+        {
+            return false;
+        }
+        ulong withdrawnAt = 0;
+        if ((state & WithdrawnFlag) != 0)
+        {
+            withdrawnAt = BinaryPrimitives.ReadUInt64LittleEndian(bytes[^sizeof(ulong)..]);
+            bytes = bytes[..^sizeof(ulong)];
+            if (withdrawnAt == 0) { return false; }
+        }
         int fellowsAt = bytes.Length - ((int)(state >> 8) * FellowBytes);
         int numbers = fellowsAt - ((state & OpenFlag) != 0 ? SessionWindow.BitsBytes : 0);
         if (numbers is not (OldNumbersBytes or NumbersBytes or StampedNumbersBytes)) { return false; }
@@ -234,6 +251,7 @@ internal sealed class ImageSession(ImageId image)
             SizeBytes = BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
             IsOpen = (state & OpenFlag) != 0,
             IsFlat = (state & FlatFlag) != 0,
+            WithdrawnAt = withdrawnAt,
             AsOf = BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
             SizeGeneration = numbers >= NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[48..]) : 0,
             Stamp = numbers > NumbersBytes ? BinaryPrimitives.ReadUInt64LittleEndian(bytes[NumbersBytes..]) : 0,

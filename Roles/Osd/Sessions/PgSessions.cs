@@ -75,6 +75,8 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
                     : SessionVerdict.Duplicate;
             case PgOpKind.PurgeImage or PgOpKind.Rewrite or PgOpKind.Stamp:
                 return SessionVerdict.Fresh;
+            case PgOpKind.Withdrawal:
+                return op.Sequence > (session?.WithdrawnAt ?? 0) ? SessionVerdict.Fresh : SessionVerdict.Duplicate;
             case PgOpKind.CutImage:
                 return op.SizeGeneration > (session?.SizeGeneration ?? 0) || ContinuesCut(in op, session)
                     ? SessionVerdict.Fresh : SessionVerdict.Duplicate;
@@ -151,6 +153,9 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
             case PgOpKind.Stamp:
                 if (Find(op.ImageId) is null) { FindOrAdd(op.ImageId).Fence(0, op.ImageBytes, op.SizeGeneration); }
                 break;
+            case PgOpKind.Withdrawal:
+                if (verdict == SessionVerdict.Fresh) { ApplyWithdrawal(in op); }
+                break;
             case PgOpKind.Rewrite:
                 // Beyond an image's end, or if the image is gone, holes are correct but data are not.
                 if (op.PayloadBlocks > 0)
@@ -215,6 +220,15 @@ internal sealed class PgSessions(int blocksPerObject = DataLimits.MaxObjectBytes
         if (op.IsFill) { session.Grow(op.ImageBytes, op.SizeGeneration); }
         else { session.Record(op.Sequence, op.LowestUnfinished, op.ImageBytes, op.SizeGeneration, op.OwnerGeneration); }
         return verdict;
+    }
+
+    private void ApplyWithdrawal(in PgOpHeader op)
+    {
+        bool isFirst = Find(op.ImageId) is null;
+        ImageSession session = FindOrAdd(op.ImageId);
+        if (isFirst) { session.Fence(0, op.ImageBytes, op.SizeGeneration); }
+        session.WithdrawnAt = op.Sequence;
+        MarkDirty(session);
     }
 
     /// <summary>Counts refused entries, too: their leader has given later ones at least the same stamp.</summary>

@@ -24,6 +24,7 @@ internal sealed class ShardFormat(int index, ShardLayout layout, ObjectStore obj
     private bool _isAddingSnapshots;
     private bool _isAddingDepths;
     private bool _isAddingSums;
+    private bool _isAddingWithdrawals;
 
     /// <summary>True if blocks may have a <see cref="BlockSum"/>, which an older version takes for damage.</summary>
     public bool KeepsSums => !_isAddingSums && layout.HasSums;
@@ -85,6 +86,16 @@ internal sealed class ShardFormat(int index, ShardLayout layout, ObjectStore obj
         return false;
     }
 
+    /// <summary>Returns true if entries and sessions may have withdrawals: the superblock keeps older versions out.
+    /// Otherwise begins to write that superblock.</summary>
+    public bool TryKeepWithdrawals()
+    {
+        if (_isAddingWithdrawals) { return false; }
+        if (Has(ShardSuperblock.Withdrawals)) { return true; }
+        AddWithdrawalsAsync().Start();
+        return false;
+    }
+
     /// <summary>Allows marks of lost blocks on this shard. Versions that do not know the marks can then no longer open
     /// the shard.</summary>
     /// <returns>None, or Io.</returns>
@@ -118,6 +129,13 @@ internal sealed class ShardFormat(int index, ShardLayout layout, ObjectStore obj
         }
         _isAddingSums = false;
         log.Info($"shard {index}: new blocks get sums from now on; versions before 0.4.0 refuse the device");
+    }
+
+    private async ReactorTask AddWithdrawalsAsync()
+    {
+        _isAddingWithdrawals = true;
+        Errno status = await layout.RefuseAsync(ShardSuperblock.Withdrawals);
+        if (status is Errno.None) { _isAddingWithdrawals = false; } else { onFailed(status); }
     }
 
     private async ReactorTask AddDepthsAsync()

@@ -49,7 +49,7 @@ internal struct PgOpHeader
     [FieldOffset(16)] public ulong OwnerGeneration;
 
     /// <summary>PurgeImage: epoch of the map that marks the image as removed. A leader with an older map must not
-    /// trust that map about images.</summary>
+    /// trust that map about images. Withdrawal: epoch of the map in which readers have lost the image.</summary>
     [FieldOffset(24)] public ulong Sequence;
 
     /// <summary>PurgeImage and CutImage: first object that this step frees; 0 = all of them.</summary>
@@ -124,6 +124,7 @@ internal struct PgOpHeader
         }
         if (header.Kind == PgOpKind.Split) { return ForkRecord.IsDepth(header.SplitDepth) && header.Blocks == 0; }
         if (header.Kind == PgOpKind.Stamp) { return header.Stamp != 0 && header.Blocks == 0; }
+        if (header.Kind == PgOpKind.Withdrawal) { return header.Sequence != 0 && header.Blocks == 0; }
         if (header.Kind == PgOpKind.Cancel) { return header.Blocks == 0; }
         if (header.Kind == PgOpKind.CutImage && header.Blocks == 0)
         {

@@ -32,6 +32,9 @@ internal enum PgOpKind : byte
     /// <summary>Finishes a sequence of a session, and changes no data.</summary>
     Cancel = 9,
 
+    /// <summary>Notes the epoch of the map in which readers have lost an image. It changes no data.</summary>
+    Withdrawal = 10,
+
     /// <summary>Changes nothing. Marks the index at which a scrub compares the replicas;
     /// its fields name the objects.</summary>
     ScrubMark = 16,

@@ -193,6 +193,16 @@ internal sealed class OneClient
     public void Cancel(OsdShard shard, ulong sequence, ulong tag) =>
         Send(shard, new DataRequest { Tag = tag, Op = DataOp.Cancel, Sequence = sequence });
 
+    public void Withdraw(OsdShard shard, ulong tag, ulong epoch) => shard.OnDataRequest(_link, new DataRequest
+    {
+        Tag = tag,
+        Op = DataOp.Withdraw,
+        Pg = OneShard.Pg,
+        Epoch = new Epoch(epoch),
+        Image = Image.Id,
+        Since = epoch,
+    }, null);
+
     public void MapBlock(OsdShard shard, ulong tag) =>
         Send(shard, new DataRequest { Tag = tag, Op = DataOp.BlockMap, LengthBytes = Units.BlockBytes });
 

@@ -35,7 +35,7 @@ public sealed class AliasTests : IDisposable
     {
         _ = _world.BootOsd();
         _world.NewPool(pgs: 1);
-        _ = Ok(new() { OsdMove = new() { Id = 0, Host = "zurich0", Rack = "zurich-a", SetRack = true } });
+        _ = Ok(new() { OsdMove = new() { Ids = { 0 }, Host = "zurich0", Rack = "zurich-a", SetRack = true } });
         AddOsd(1, "zurich1.example", "zurich-a");
         AddOsd(2, "zurich2", "zurich-b");
         _image = Ok(new() { ImageCreate = new() { Pool = "vol", Name = "a", SizeBytes = Units.MiB } })

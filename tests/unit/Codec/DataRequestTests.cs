@@ -126,6 +126,17 @@ public sealed class DataRequestTests
     }
 
     [Theory]
+    [InlineData(9ul, 0ul, true)]
+    [InlineData(0ul, 0ul, false)]
+    [InlineData(10ul, 0ul, false)]
+    [InlineData(9ul, 1ul, false)]
+    public void A_withdrawal_names_an_epoch_of_the_senders_map_and_no_owner(ulong epoch, ulong owner, bool expected)
+    {
+        DataRequest request = new() { Op = DataOp.Withdraw, Epoch = new(9), Since = epoch, OwnerGeneration = owner };
+        Assert.Equal(expected, Reads(request, 0));
+    }
+
+    [Theory]
     [InlineData((byte)DataOp.OpenSession, 0u, 0u, true)]
     [InlineData((byte)DataOp.OpenSession, 0u, 512u, false)]
     [InlineData((byte)DataOp.CloseSession, 0u, 0u, true)]

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon.Snapshots;
@@ -9,7 +10,7 @@ using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon;
 
-/// <summary>Goal: a withdrawal is complete only when no gateway can write for a removed host.</summary>
+/// <summary>Goal: a withdrawal is complete only when no gateway can read or write for a removed host.</summary>
 public sealed class WithdrawalTests : SnapFixture
 {
     private const string Host = "nqn.2026-01.org.example:one";
@@ -44,11 +45,15 @@ public sealed class WithdrawalTests : SnapFixture
     /// <summary>Returns the gateways to wait for, and the images to fence.</summary>
     private string Left(bool fence = false, params ulong[] told)
     {
-        WithdrawalRequest request = new() { Subsystem = "db", Fence = fence, Told = { told } };
+        WithdrawalRequest request = new() { Subsystem = "db", Fence = fence, Told = { told }, Logged = { told } };
         WithdrawalResult result = Ok(Mon.Do(new() { Withdrawal = request })).WithdrawalResult;
         Assert.All(result.Fences, one => Assert.Equal(Image(one.Image).OwnerGeneration, one.Order.Generation));
         return string.Join(' ', result.Gateways.Concat(result.Fences.Select(one => Image(one.Image).Name)));
     }
+
+    private ReadFence[] ReadFences(params ulong[] logged) =>
+        [.. Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", Logged = { logged } } }))
+            .WithdrawalResult.ReadFences];
 
     [Theory]
     [InlineData("deny")]
@@ -64,6 +69,55 @@ public sealed class WithdrawalTests : SnapFixture
         Announce("gw", 1, served: epoch);
         Assert.Equal("", Left(fence: true));
         Assert.True(Image(A).Owned);
+    }
+
+    [Theory]
+    [InlineData("deny")]
+    [InlineData("remove")]
+    [InlineData("rm")]
+    public void The_epoch_is_ordered_until_the_PGs_have_logged_it(string how)
+    {
+        Withdraw(how);
+        ReadFence fence = new() { Image = A, Epoch = Mon.Store.Revision };
+        Announce("gw", 1, served: Mon.Store.Revision);
+        Assert.Equal([fence], ReadFences());
+        Assert.Equal([fence], ReadFences(logged: B));
+        Assert.Empty(ReadFences(logged: A));
+        Assert.False(Mon.Store.TryGet(StoreKeys.Withdrawals, out _));
+    }
+
+    [Fact]
+    public void A_late_report_does_not_complete_a_newer_withdrawal()
+    {
+        Withdraw();
+        ulong first = Mon.Store.Revision;
+        Withdraw("remove");
+        ulong second = Mon.Store.Revision;
+        Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", UpTo = first, Logged = { A } } }));
+        Assert.Equal(second, Assert.Single(ReadFences()).Epoch);
+    }
+
+    [Fact]
+    public void No_epoch_is_ordered_while_OSDs_may_be_older()
+    {
+        MonChanges changes = new(Mon.Store);
+        changes.Put(MapKeys.Cluster, (Mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes());
+        Mon.Apply(changes);
+        Withdraw();
+        Assert.Empty(ReadFences());
+    }
+
+    [Fact]
+    public void The_PGs_learn_of_the_cut_of_a_withdrawn_image_that_nobody_has_opened()
+    {
+        ulong id = Ok(Mon.CreateImage("blank")).ImageCreateResult.Id;
+        Ok(Mon.Do(new() { NamespaceAdd = new() { Subsystem = "db", Pool = "vol", Image = "blank" } }));
+        Withdraw("rm");
+        Ok(Mon.Do(new()
+        {
+            ImageResize = new() { Pool = "vol", Name = "blank", SizeBytes = Units.MiB, AllowShrink = true },
+        }));
+        Assert.True(Image(id).IsShrinking);
     }
 
     [Fact]

@@ -60,12 +60,14 @@ public sealed class FellowFormatTests
     public void The_largest_session_is_stored_whole_and_damage_never_throws()
     {
         ulong[] fellows = [.. Enumerable.Range(1, DataLimits.MaxFellows).Select(i => (ulong)i)];
-        ImageSession session = new(new ImageId(1)) { Stamp = 7, IsFlat = true };
+        ImageSession session = new(new ImageId(1)) { Stamp = 7, IsFlat = true, WithdrawnAt = 9 };
         _ = session.Open(99, 4096, 0, fellows);
         foreach (ulong one in fellows) { session.Record(one + 1, one, 4096, 0, one); }
         byte[] bytes = new byte[ImageSession.MaxStoredBytes];
         Assert.Equal((bytes.Length, bytes.Length), (session.StoredBytes, session.Store(bytes, 1)));
         Assert.True(ImageSession.TryLoad(bytes, out ImageSession loaded) && loaded is { IsFlat: true, Stamp: 7 });
+        Assert.Equal(9UL, loaded.WithdrawnAt);
+        Assert.Equal([7, 9, 0, 0, 0, 0, 0, 0, 0], [bytes[32], .. bytes[^8..]]);
         Assert.All(fellows, one => Assert.Equal((SessionVerdict.Fresh, SessionVerdict.Duplicate),
             (loaded.Judge(one, one, one), loaded.Judge(one, one + 1, one))));
         for (int at = 0; at < bytes.Length; at++)

@@ -90,7 +90,7 @@ internal sealed class ObjectOp(int slot)
     /// <summary>Number of data bytes that the I/O holds for this request.</summary>
     public int DataBytes => Op == DataOp.CompareAndWrite ? 2 * LengthBytes : LengthBytes;
 
-    public bool IsSessionOp => Op is DataOp.OpenSession or DataOp.CloseSession;
+    public bool IsSessionOp => Op is DataOp.OpenSession or DataOp.CloseSession or DataOp.Withdraw;
 
     /// <summary>True if the request only shows that the owner lives.</summary>
     public bool IsSignOfLife => (Flags & DataFlags.WithoutMonitors) != 0;

@@ -66,6 +66,7 @@ internal sealed partial class PgRequests
             Heir = _image.Heir,
             Fellows = op.Op == DataOp.OpenSession ? _image.Fellows : default,
         };
+        if (op.Op == DataOp.Withdraw) { request.Since = _image.WithdrawnAt; }
         if (op.Op == DataOp.Fill && Sabotage.Is(SabotageKind.FillStamped))
         {
             request.Stamp = Math.Max(_image.Info.Snapshots.Stamp, _image.Info.Snapshots.Hold);

@@ -64,7 +64,7 @@ internal sealed class FairScheduler(PgShard shard, long delayNanos) : TimerEntry
             if (_lastImage != default && _bound.DelayNanos > 0) { _sharedUntilNanos = now + ShareTable.ActiveNanos; }
             _lastImage = image;
         }
-        if (now >= _sharedUntilNanos || request.Op is DataOp.OpenSession or DataOp.CloseSession
+        if (now >= _sharedUntilNanos || request.Op is DataOp.OpenSession or DataOp.CloseSession or DataOp.Withdraw
             || (_shares.Find(image, link.Tenant) ?? _shares.Find(request.Image)) is not { } share)
         {
             shard.Dispatch(link, in request, payload);
