@@ -22,6 +22,9 @@ internal sealed class EncodedChange(string prefixes, string signature, ulong fro
     private readonly List<byte[]> _parts = [];
     private int _encoded;
 
+    /// <summary>Makes the visible part of a value when it is encoded; null = the values are final.</summary>
+    public Func<string, StoreValue, StoreValue>? Show { get; init; }
+
     public string Prefixes => prefixes;
     public string Signature => signature;
     public ulong From => from;
@@ -56,6 +59,7 @@ internal sealed class EncodedChange(string prefixes, string signature, ulong fro
         for (int bytes = 0; _encoded < entries.Count && bytes < MonLimits.PushBytes; _encoded++)
         {
             (string key, StoreValue? value) = entries[_encoded];
+            if (Show is not null && value is { } whole) { value = Show(key, whole); }
             change.Entries.Add(value is { } put
                 ? new MapEntry
                 {

@@ -138,19 +138,24 @@ internal sealed class MapEncoder(MonStore store)
         foreach (string key in OwnKeys(view))
         {
             bool isShown = scope.Wants(key) && scope.Shows(store.Map, key);
-            if (isShown && store.TryGet(key, out StoreValue value)) { entries[key] = view.PartOf(store, key, value); }
+            if (isShown && store.TryGet(key, out StoreValue value)) { entries[key] = value; }
         }
+        HashSet<string> shown = []; // looked up only
         if (first.Revision < store.Revision)
         {
             foreach ((string key, StoreValue? value) in GroupsSince(first.Revision).EntriesFor(store, scope))
             {
                 entries[key] = value;
+                _ = shown.Add(key);
             }
         }
         List<(string, StoreValue?)> list = [];
         foreach ((string key, StoreValue? value) in entries) { list.Add((key, value)); }
-        return Keep(new EncodedChange(scope.Prefixes, signature, 0, store.Revision, list, first: first,
-            view: view));
+        return Keep(new EncodedChange(scope.Prefixes, signature, 0, store.Revision, list, first: first, view: view)
+        {
+            // Hiding the names in all images of a large pool at once would hold up the monitor.
+            Show = (key, value) => shown.Contains(key) ? value : view.PartOf(store, key, value),
+        });
     }
 
     /// <summary>Returns the records of the cluster, its OSDs, pools and PGs, as the first part of a change.</summary>

@@ -38,6 +38,7 @@ internal sealed class NameMask(MonStore store)
     /// <summary>Returns the alias if a name is that of a server's host, otherwise the name.</summary>
     public string HideServer(string host)
     {
+        if (host.Length == 0) { return host; }
         if (_serversRevision != store.Revision) { ListServers(); }
         return _servers.TryGetValue(ShortNameOf(host), out string? full) ? HostAlias(full) : host;
     }
