@@ -354,6 +354,9 @@ internal enum SabotageKind
     /// <summary>A gateway serves a host that has no secret and is in no trusted network.</summary>
     NvmeHostBelieved,
 
+    /// <summary>A connection that came without a secret stays open when its host gets one.</summary>
+    BelievedHostStays,
+
     /// <summary>A gateway leaves a host's writes in flight after its subsystem has lost the volume.</summary>
     WithdrawnHostWrites,
 

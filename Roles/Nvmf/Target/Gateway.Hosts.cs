@@ -256,6 +256,7 @@ internal sealed partial class Gateway
             Subsystem = subsystem,
             Port = queue.Port,
             IsTrusted = queue.IsTrusted,
+            FirstSecrets = secrets,
             QueuesGranted = MostQueuesOf(subsystem),
         };
         _controllers.Add(id, controller);

@@ -126,6 +126,17 @@ internal sealed partial class Gateway
         return NvmeStatus.ConnectHost;
     }
 
+    /// <summary>True if a host has got its first secret or TLS key since it connected. Anybody may have used its name
+    /// until then.</summary>
+    private static bool LacksProof(NvmfController controller, SubsystemInfo subsystem)
+    {
+        if (!subsystem.TryGetSecured(controller.Host.Host, out SecuredHost needed)) { return false; }
+        if (Sabotage.Is(SabotageKind.BelievedHostStays)) { return false; }
+        bool lacksSecret = needed.HasSecret && controller.FirstSecrets?.Host is null;
+        bool lacksTls = needed.HasTls && controller.FirstSecrets?.Tls is null;
+        return lacksSecret || lacksTls;
+    }
+
     /// <summary>Gives a controller its volumes.</summary>
     private void Enter(NvmfController controller)
     {

@@ -194,6 +194,13 @@ internal sealed partial class Gateway
             End(controller);
             return;
         }
+        if (LacksProof(controller, subsystem))
+        {
+            _log.Info($"host {controller.Host.Host} at {controller.Address} loses controller {controller.Id}: it has "
+                + "connected without the secret or TLS key that it needs");
+            End(controller);
+            return;
+        }
         controller.Subsystem = subsystem;
         if (controller.Path is null) { return; } // its host has not proved yet who it is
         NamespaceView?[] old = controller.Views, views = ViewsOf(controller);

@@ -40,6 +40,9 @@ internal sealed class NvmfController(Gateway gateway, ushort id, ConnectData hos
     /// <inheritdoc cref="NvmeQueue.IsTrusted"/>
     public bool IsTrusted { get; init; }
 
+    /// <summary>What the host had to know when it connected; null = it was believed.</summary>
+    public HostSecrets? FirstSecrets { get; init; }
+
     /// <summary>True if all its queues are over RDMA; otherwise all are over TCP.</summary>
     public bool IsRdma => Port is { IsRdma: true };
 

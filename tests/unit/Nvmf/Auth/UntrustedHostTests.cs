@@ -51,6 +51,33 @@ public sealed class UntrustedHostTests
         _ = trusted.Queues[0].Run(NvmeCommand.Read(1, 0, 1)).Ok();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_first_secret_of_a_host_ends_the_connections_that_came_without_it(bool isTlsKey)
+    {
+        _bench.IsTrusted = true;
+        HostController believed = HostController.Connect(_bench.Connect, Host, TargetBench.Nqn, keepAliveMillis: 0);
+        HostController other = HostController.Connect(_bench.Connect, Other, TargetBench.Nqn, keepAliveMillis: 0);
+        SubsystemInfo subsystem = TargetBench.Subsystem with
+        {
+            Hosts = [Host.Nqn],
+            Secured = [new SecuredHost(Host.Nqn, HasSecret: !isTlsKey, HasControllerSecret: false, HasTls: isTlsKey)],
+            SecretsVersion = 1,
+        };
+        _bench.Gateway.Serve([subsystem], _bench.Gateway.Ports);
+        Assert.Contains(_bench.Lines, line => line.Contains("connected without", StringComparison.Ordinal));
+        Assert.Null(believed.Admin.Ending());
+        Assert.Null(believed.Queues[0].Ending());
+        _ = other.Queues[0].Run(NvmeCommand.Read(1, 0, 1)).Ok();
+        _bench.AssertAtRest();
+    }
+
+    [Fact]
+    public void A_connection_that_outlives_the_first_secret_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.BelievedHostStays, "Contains",
+            () => The_first_secret_of_a_host_ends_the_connections_that_came_without_it(isTlsKey: false));
+
     [Fact]
     public void A_host_with_a_secret_is_served_and_only_it_discovers_the_subsystem()
     {
