@@ -751,6 +751,9 @@ internal enum SabotageKind
     /// <summary>The stored form of a session lacks its withdrawal.</summary>
     WithdrawalNotStored,
 
+    /// <summary>A gateway reads the inherited blocks of a clone's snapshot without asking the clone's PG.</summary>
+    WithdrawnCloneInherits,
+
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 

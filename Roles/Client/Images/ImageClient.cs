@@ -523,6 +523,9 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
         {
             op.Op = DataOp.Mask;
         }
+        // A live clone's PG is asked in any case, for the proof that no other writer has come.
+        bool mustAsk = _router.Options.AsksCloneFirst && _image.Snapshot is not null && _image.Heir == default;
+        if (mustAsk && !Sabotage.Is(SabotageKind.WithdrawnCloneInherits)) { return false; }
         if (op.Op != DataOp.Read || _image.IsFlatAtOsds || !_holes.IsUntouched(op.ObjectIndex)) { return false; }
         Parent!.ReadInstead(op);
         Account(op);

@@ -14,6 +14,10 @@ internal sealed record ImageClientOptions
     /// <summary>True if this process serves no subsystems. OSDs then let it read with an old map.</summary>
     public bool IsNoGateway { get; init; }
 
+    /// <summary>True if each read of a clone's snapshot asks the clone's PG before the parent's. Only that PG refuses
+    /// a gateway that has missed a withdrawal.</summary>
+    public bool AsksCloneFirst { get; init; }
+
     /// <summary>True if clients on other reactors will join this one: see <see cref="ImageClient.Share"/>.</summary>
     public bool IsShared { get; init; }
 

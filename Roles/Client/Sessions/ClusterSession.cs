@@ -95,6 +95,7 @@ internal sealed class ClusterSession
     {
         Instance = Instance,
         IsNoGateway = !IsGateway,
+        AsksCloneFirst = IsGateway,
         Place = Config.Client.ReadPolicy == ReadPolicy.Nearest
             ? new ClientLocation(Config.Client.Host.Length > 0 ? Config.Client.Host : HostName.Full, Config.Client.Rack)
             : null,

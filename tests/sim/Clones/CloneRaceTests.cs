@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
@@ -162,6 +163,37 @@ public sealed class CloneRaceTests : IDisposable
     [Fact]
     public void An_unproved_read_of_a_reader_is_noticed() => Defect.MustBeNoticed(SabotageKind.InheritedReadUnproved,
         "sector 0", The_reader_of_a_closed_clone_asks_the_parent_at_once_until_a_writer_comes);
+
+    [Fact]
+    public void A_gateway_that_missed_a_withdrawal_reads_no_inherited_blocks_of_a_snapshot()
+    {
+        Volume clone = _rig.Clone();
+        TakenSnapshot taken = _rig.Snapshot(clone);
+        GatewayAnnounceRequest announce = new() { Name = "gw", Host = "gw", Addresses = { "192.0.2.1:4420" } };
+        announce.Instance = UuidBytes.ToBytes(new Guid("9a9a9a9a-0000-0000-0000-000000000001"));
+        _rig.Command(new() { GatewayAnnounce = announce });
+        _rig.Command(new() { SubsystemCreate = new() { Subsystem = "s" } });
+        _rig.Command(new() { NamespaceAdd = new() { Subsystem = "s", Pool = clone.Pool, Image = clone.Name } });
+        _rig.HasGateways = true;
+        ClientSeat seat = _rig.NewSeat();
+        VolumePort gateway = _rig.Run(seat.Seat, () => seat.OpenAsync(clone, taken))!;
+        for (int i = 0; i < 64; i++) { _ = _rig.Run(seat.Seat, () => gateway.ReadAsync(0, 8)); } // brings the lists
+        _rig.Deafen(gateway);
+        _rig.Command(new() { NamespaceRemove = new() { Subsystem = "s", Nsid = 1 } });
+        _rig.World.RunFor(Units.NanosPerSecond);
+
+        bool hasRead = false;
+        Func<bool> read = _rig.Begin(seat.Seat, async () => hasRead = await gateway.ReadAsync(0, 8) is not null);
+        _rig.World.RunFor(Units.NanosPerSecond);
+        Assert.False(hasRead, "the removed host reads");
+        _rig.World.Network.HealAll();
+        Assert.True(read());
+    }
+
+    [Fact]
+    public void A_gateway_that_asks_only_the_parent_is_noticed() => Defect.MustBeNoticed(
+        SabotageKind.WithdrawnCloneInherits, "the removed host reads",
+        A_gateway_that_missed_a_withdrawal_reads_no_inherited_blocks_of_a_snapshot);
 
     /// <summary>Copies of the first attempts arrive after the window has passed their sequences.</summary>
     [Fact]

@@ -46,8 +46,16 @@ internal sealed class FamilyRig : FamilyScenario, IDisposable
 
     public override bool IsTight => FailsWhenFull || ExpectsNoSpace;
 
-    public override ImageClientOptions Vary(ImageClientOptions options) =>
-        options with { Place = null, MaxRequests = MaxRequests, WaitsWhenFull = () => WaitsWhenFull };
+    /// <summary>True if further clients read like NVMe gateways.</summary>
+    public bool HasGateways { get; set; }
+
+    public override ImageClientOptions Vary(ImageClientOptions options) => options with
+    {
+        Place = null,
+        MaxRequests = MaxRequests,
+        WaitsWhenFull = () => WaitsWhenFull,
+        AsksCloneFirst = HasGateways,
+    };
 
     public void Dispose() => World.Dispose();
 
