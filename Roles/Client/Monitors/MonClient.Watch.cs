@@ -6,7 +6,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
-using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -60,7 +59,7 @@ internal sealed partial class MonClient
     public string Machine { get; set; } = "";
 
     /// <summary>Location of a client that reads from the nearest replica. Set before the watch begins.</summary>
-    public ClientLocation? Place { get; set; }
+    public (string Host, string Rack)? Place { get; set; }
 
     /// <summary>Aliases of <see cref="Place"/>; null = no monitor has told them.</summary>
     public PlaceAliases? OwnPlace { get; private set; }

@@ -60,7 +60,7 @@ internal sealed class ClusterSession
             Keys = keys,
         }, reactor.Prng);
         Mon.Narrow();
-        Mon.Place = ImageOptions.Place;
+        if (ImageOptions.Place is { } place) { Mon.Place = (place.Host, place.Rack); }
     }
 
     public FastblockConfig Config { get; }

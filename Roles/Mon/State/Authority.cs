@@ -108,10 +108,6 @@ internal static class Authority
         return names;
     }
 
-    /// <summary>Returns the secret half; null if the store has no authority.</summary>
-    public static Google.Protobuf.ByteString? SecretOf(MonStore store) =>
-        TryRead(store, out AuthorityRecord record) ? record.Secret : null;
-
     private static string IssuerOf(ClusterInfo cluster) => cluster.Uuid.ToString("D", CultureInfo.InvariantCulture);
 
     private static bool TryRead(MonStore store, out AuthorityRecord record)

@@ -5,7 +5,7 @@ using System.Text;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Mon.State;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 
@@ -111,11 +111,15 @@ internal sealed class NameMask(MonStore store)
     {
         if (name.Length == 0) { return ""; }
         // A hash without a secret could be reversed by trying names.
-        if (OpenSslLibrary.WhyMissing is not null || Authority.SecretOf(store) is not { } secret) { return kind; }
+        if (OpenSslLibrary.WhyMissing is not null || ReadSecret() is not { } secret) { return kind; }
         Span<byte> mac = stackalloc byte[(int)DigestKind.Sha256];
         Digest.Hmac(DigestKind.Sha256, secret.Span, Encoding.UTF8.GetBytes($"fastblock alias of {kind} {name}"), mac);
         return $"{kind}-{Convert.ToHexStringLower(mac[..AliasBytes])}";
     }
+
+    /// <returns>Null if the store has no authority, and so no client has a key.</returns>
+    private ByteString? ReadSecret() => store.TryGet(StoreKeys.Authority, out StoreValue value)
+        && ProtoReader.TryParse(AuthorityRecord.Parser, value.Bytes, out AuthorityRecord record) ? record.Secret : null;
 
     private void ListServers()
     {

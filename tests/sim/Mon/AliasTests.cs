@@ -188,7 +188,7 @@ public sealed class AliasTests : IDisposable
     private (SimSeat Seat, MonClient Client) Watch(string name, bool isNarrow, ClientLocation? place = null)
     {
         (SimSeat seat, MonClient client) = MonKeysTests.NewClient(_world, name, 0, Pool);
-        client.Place = place;
+        if (place is not null) { client.Place = (place.Host, place.Rack); }
         if (isNarrow) { client.Narrow(); }
         seat.Do(() => AddImageAsync().Start());
         _world.Require(() => client.Map.ImageCount == 1, "the image is in the map");
