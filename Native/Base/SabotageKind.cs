@@ -364,6 +364,9 @@ internal enum SabotageKind
     /// <summary>A gateway serves a host that has no secret and is in no trusted network.</summary>
     NvmeHostBelieved,
 
+    /// <summary>A connection that came without a secret stays open when its host gets one.</summary>
+    BelievedHostStays,
+
     /// <summary>A gateway leaves a host's writes in flight after its subsystem has lost the volume.</summary>
     WithdrawnHostWrites,
 
@@ -755,6 +758,18 @@ internal enum SabotageKind
     /// <summary>The removal of an NVMe host ends when the monitors have noted it.</summary>
     RemovalNotAwaited,
 
+    /// <summary>The removal of an NVMe host succeeds before the PGs have logged its epoch.</summary>
+    WithdrawalNotLogged,
+
+    /// <summary>An OSD judges readers by its map alone.</summary>
+    LoggedWithdrawalIgnored,
+
+    /// <summary>The stored form of a session lacks its withdrawal.</summary>
+    WithdrawalNotStored,
+
+    /// <summary>A gateway reads the inherited blocks of a clone's snapshot without asking the clone's PG.</summary>
+    WithdrawnCloneInherits,
+
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 
@@ -835,6 +850,9 @@ internal enum SabotageKind
 
     /// <summary>A tenant sees the other readers of a common template.</summary>
     TenantSeesReaders,
+
+    /// <summary>The map of a limited key has the names of hosts and racks.</summary>
+    TenantSeesHosts,
 
     /// <summary>A batch goes to a segment while that is being prewritten.</summary>
     BatchRacesPrewrite,
