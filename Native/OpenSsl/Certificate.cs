@@ -32,18 +32,37 @@ internal sealed unsafe class Certificate
     public static Certificate Sign(SigningKey signer, string issuer, PublicKey key, string name, ulong serial)
     {
         KeyFunctions api = OpenSslLibrary.Api.Keys;
-        void* certificate = api.X509_new();
         void* pair = signer.Open(), half = SigningKey.OpenPublic(key);
-        Invariant.Require(certificate is not null && half is not null);
+        Invariant.Require(half is not null);
+        void* certificate = Draft(issuer, half, name, serial);
+        byte[] der = Complete(certificate, pair, digest: null);
+        api.EVP_PKEY_free(pair);
+        api.EVP_PKEY_free(half);
+        return new Certificate(der, name, issuer, key);
+    }
+
+    /// <summary>Returns an unsigned certificate for a key of any kind, as OpenSSL holds them.</summary>
+    internal static void* Draft(string issuer, void* key, string name, ulong serial)
+    {
+        KeyFunctions api = OpenSslLibrary.Api.Keys;
+        void* certificate = api.X509_new();
+        Invariant.Require(certificate is not null);
         bool done = api.X509_set_version(certificate, 2) == 1
             && api.ASN1_INTEGER_set_uint64(api.X509_get_serialNumber(certificate), serial) == 1
             && SetTime(api.X509_getm_notBefore(certificate), "19700101000000Z\0"u8)
             && SetTime(api.X509_getm_notAfter(certificate), "99991231235959Z\0"u8)
             && SetName(api.X509_get_subject_name(certificate), name)
             && SetName(api.X509_get_issuer_name(certificate), issuer)
-            && api.X509_set_pubkey(certificate, half) == 1
-            && api.X509_sign(certificate, pair, null) > 0;
+            && api.X509_set_pubkey(certificate, key) == 1;
         Invariant.Require(done);
+        return certificate;
+    }
+
+    /// <summary>Signs and frees a <see cref="Draft"/>, and returns its bytes.</summary>
+    internal static byte[] Complete(void* certificate, void* signer, void* digest)
+    {
+        KeyFunctions api = OpenSslLibrary.Api.Keys;
+        Invariant.Require(api.X509_sign(certificate, signer, digest) > 0);
         byte[] der = new byte[api.i2d_X509(certificate, null)];
         fixed (byte* to = der)
         {
@@ -51,9 +70,7 @@ internal sealed unsafe class Certificate
             Invariant.Require(api.i2d_X509(certificate, &at) == der.Length);
         }
         api.X509_free(certificate);
-        api.EVP_PKEY_free(pair);
-        api.EVP_PKEY_free(half);
-        return new Certificate(der, name, issuer, key);
+        return der;
     }
 
     /// <returns>Null if the bytes are no certificate of an Ed25519 key.</returns>

@@ -88,6 +88,21 @@ internal sealed unsafe class KeyFunctions(SharedLibrary crypto)
     public readonly delegate* unmanaged<void**, byte**, long, void*> d2i_X509 =
         (delegate* unmanaged<void**, byte**, long, void*>)crypto.Find("d2i_X509");
 
+    /// <summary>Null, place of the bytes, their number.</summary>
+    public readonly delegate* unmanaged<void**, byte**, long, void*> d2i_AutoPrivateKey =
+        (delegate* unmanaged<void**, byte**, long, void*>)crypto.Find("d2i_AutoPrivateKey");
+    public readonly delegate* unmanaged<void*> EVP_sha256 = (delegate* unmanaged<void*>)crypto.Find("EVP_sha256");
+
+    /// <summary>Null, null, name and value as in x509v3_config(5).</summary>
+    public readonly delegate* unmanaged<void*, void*, byte*, byte*, void*> X509V3_EXT_nconf =
+        (delegate* unmanaged<void*, void*, byte*, byte*, void*>)crypto.Find("X509V3_EXT_nconf");
+
+    /// <summary>Certificate, extension, place (-1 = the end).</summary>
+    public readonly delegate* unmanaged<void*, void*, int, int> X509_add_ext =
+        (delegate* unmanaged<void*, void*, int, int>)crypto.Find("X509_add_ext");
+    public readonly delegate* unmanaged<void*, void> X509_EXTENSION_free =
+        (delegate* unmanaged<void*, void>)crypto.Find("X509_EXTENSION_free");
+
     public readonly delegate* unmanaged<ulong> ERR_get_error =
         (delegate* unmanaged<ulong>)crypto.Find("ERR_get_error");
     public readonly delegate* unmanaged<void> ERR_clear_error =

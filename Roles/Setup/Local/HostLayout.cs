@@ -33,6 +33,10 @@ internal sealed record HostLayout(string Root)
     public string HostKey => Path.Combine(Etc, KeyPlaces.HostFileName);
     public string WorkerKey => Path.Combine(Etc, "worker.key");
     public string MetricsToken => Path.Combine(Etc, "metrics.token");
+    public string MetricsTls => Path.Combine(Etc, "metrics-tls");
+    public string MetricsAuthority => Path.Combine(MetricsTls, "ca-cert.pem");
+    public string MetricsCertificate => Path.Combine(MetricsTls, "server-cert.pem");
+    public string MetricsKey => Path.Combine(MetricsTls, "server-key.pem");
     public string State => Path.Combine(Etc, "host.state");
     public string MonStore => Path.Combine(Lib, MonDevice.FileName);
 

@@ -4,6 +4,7 @@ using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Setup.Disks;
 using Fastblock.Roles.Setup.Local;
+using Fastblock.Roles.Setup.Steps;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Storage.Label;
 
@@ -36,6 +37,7 @@ internal sealed class NodeServers(HostLayout files, string node, Log log)
         if (hold is null) { return "stopped servers start when the command that changes this node has ended"; }
         _pauseMillis = Math.Clamp(2 * _pauseMillis, PauseMinMillis, PauseMaxMillis);
         _dueMillis = Environment.TickCount64 + _pauseMillis;
+        if (HostMetrics.Secure(files) is { } advice) { log.Info(advice); }
         List<Server> stopped = Stopped();
         if (stopped.Remove(Server.Mon)) { Start(Server.Mon); }
         List<Server> lost = Locate(stopped.FindAll(server => server.IsOsd), out _trouble);

@@ -108,6 +108,7 @@ internal sealed class HostRemoval(ThisHost host)
                 + "host that stays.");
         }
         foreach (Server osd in servers.Osds()) { HostLayout.Delete(Files.EnvironmentOf(osd)); }
+        MetricsCertificate.Delete(Files);
         foreach (string path in (string[])[Files.HostKey, Files.MetricsToken, Files.Config, Files.Mons, Files.Restart])
         {
             HostLayout.Delete(path);

@@ -123,7 +123,12 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
         }
         host.Servers.SetFileOwner(Files.MetricsToken, mayWrite: false);
         if (MonsFile.Read(Files.Mons).Count == 0 || !File.Exists(Files.Config)) { MonsFile.Write(Files.Mons, mons); }
-        if (File.Exists(Files.Config)) { return; }
+        if (!File.Exists(Files.Config)) { WriteConfig(settings); }
+        if (HostMetrics.Secure(Files) is { } advice) { ClusterCalls.Tell(advice); }
+    }
+
+    private void WriteConfig(HostSettingsRecord settings)
+    {
         // A host behind a router has networks of its own.
         Subnet network = Subnet.TryParse(settings.Network, out Subnet? shared)
             && Address.Address.Equals(ListenPlace.OwnIn(shared, ListenPlace.Own())) ? shared : Network();

@@ -62,6 +62,7 @@ internal sealed class RollingRestart(ThisHost host)
                 + (_servers is SystemdServers ? " as a unit of the package"
                     : " that 'fastblock init' or 'join' has made"));
         }
+        if (HostMetrics.Secure(host.Files) is { } advice) { ClusterCalls.Tell(advice); }
         Resume();
         // They need no turn, and the cluster may need them.
         if (stopped.Contains(Server.Mon)) { _servers.Start(Server.Mon); }

@@ -66,8 +66,9 @@ public sealed class SixHostsTests
         first.Cli("status", "--key", "none").Refused(8, "key");
         string token = made.GetProperty("token").GetString()!, page = made.GetProperty("status_page").GetString()!;
         string password = File.ReadAllText(first.Files.MetricsToken).Trim();
-        Assert.Equal("401", StatusOf(second, $"{page}metrics", "wrong"));
-        Assert.Equal("200", StatusOf(second, $"{page}metrics", password));
+        Assert.StartsWith("https://", page, StringComparison.Ordinal);
+        Assert.Equal("401", StatusOf(second, first, $"{page}metrics", "wrong"));
+        Assert.Equal("200", StatusOf(second, first, $"{page}metrics", password));
 
         second.Do("join", token, "--host", "h1", "--disks", "none", "--yes").Refused(4, "has a host h1 already");
         _ = second.Kill(HostLayout.DraftOf(second.Files.MonStore), "", ["join", token, .. second.Wishes]);
@@ -76,7 +77,7 @@ public sealed class SixHostsTests
         Assert.Empty(Directory.GetFiles(hosts[2].Files.Etc));
         Assert.Equal(JsonValueKind.Number,
             second.Do(["join", token, "--json", .. second.Wishes]).Json().GetProperty("mon").ValueKind);
-        Assert.Equal("200", StatusOf(first, $"http://{second.Address}:9700/metrics", password));
+        Assert.Equal("200", StatusOf(first, first, $"https://{second.Address}:9700/metrics", password));
         second.Do("join", "--disks", first.Disk).Refused(5, "osd.0, which runs on h1");
         KeepWhatIsInUse(second, Path.Combine(second.Files.Root, "lvm"));
         second.Do("token").Refused(8, "host.h2 may not");
@@ -131,9 +132,10 @@ public sealed class SixHostsTests
         _ = host.Do("restart").Ok();
     }
 
-    private static string StatusOf(LabHost from, string url, string password) => from.Program("curl", "--silent",
-        "--noproxy", "*", "--output", "/dev/null", "--write-out", "%{http_code}", "--user", $"any:{password}",
-            url).Output;
+    /// <param name="trusted">Host whose file of the authority is used.</param>
+    private static string StatusOf(LabHost from, LabHost trusted, string url, string password) => from.Program("curl",
+        "--silent", "--noproxy", "*", "--output", "/dev/null", "--write-out", "%{http_code}", "--cacert",
+        trusted.Files.MetricsAuthority, "--user", $"any:{password}", url).Output;
 
     /// <summary>Restarts all hosts at once. Their logs show that no two servers were away at the same time.</summary>
     private static async Task RestartAsync(LabHost[] hosts)

@@ -6,14 +6,15 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Unit.Config;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Watch;
 
-/// <summary>A real Prometheus with the example configuration and the rules of the package. Only addresses, the path of
-/// the token and intervals are replaced.</summary>
+/// <summary>A real Prometheus with the example configuration and the rules of the package. Only addresses, the paths
+/// of files and intervals are replaced.</summary>
 internal sealed class PrometheusProcess : IDisposable
 {
     private readonly HttpClient _client = new();
@@ -21,16 +22,19 @@ internal sealed class PrometheusProcess : IDisposable
     private readonly string _url, _log;
 
     /// <param name="pages">Addresses of the status pages of three monitors.</param>
-    public PrometheusProcess(string folder, IReadOnlyList<string> pages)
+    /// <param name="host">Files of a host, with the token and the authority; null = the servers use neither.</param>
+    public PrometheusProcess(string folder, IReadOnlyList<string> pages, HostLayout? host = null)
     {
         string config = Path.Combine(folder, "prometheus.yml"), token = Path.Combine(folder, "metrics.token");
         File.WriteAllText(token, "not needed on loopback");
         File.Copy(Shipped("fastblock-alerts.yml"), Path.Combine(folder, "fastblock-alerts.yml"));
         string text = File.ReadAllText(Shipped("prometheus.yml"))
             .Replace("15s", "1s", StringComparison.Ordinal)
-            .Replace("/etc/prometheus/metrics.token", token, StringComparison.Ordinal);
+            .Replace("/etc/prometheus/metrics.token", host?.MetricsToken ?? token, StringComparison.Ordinal);
+        text = host is null ? Regex.Replace(text, ".*tls_config.*\n", "")
+            : text.Replace("/etc/prometheus/ca-cert.pem", host.MetricsAuthority, StringComparison.Ordinal);
         int next = 0;
-        File.WriteAllText(config, Regex.Replace(text, "http://[^/]+/", _ => pages[next++]));
+        File.WriteAllText(config, Regex.Replace(text, "https://[^/]+/", _ => pages[next++]));
         _url = $"127.0.0.1:{TestPorts.Next()}";
         _log = Path.Combine(folder, "prometheus.log");
         Assert.Equal(Errno.None, ChildProcess.TryStart("/usr/bin/env", ["prometheus", $"--config.file={config}",

@@ -66,16 +66,6 @@ public sealed class HostNetworkTests
         }
     }
 
-    /// <summary>A known issue.</summary>
-    [Fact]
-    public void The_configuration_asks_for_a_token_without_TLS()
-    {
-        Assert.True(Subnet.TryParse("10.0.0.0/24", out Subnet? subnet));
-        string text = HostConfig.TextOf(new HostLayout("/"), subnet, between: null);
-        Assert.Contains("metrics_token_file", text, StringComparison.Ordinal);
-        Assert.DoesNotContain("metrics_tls_dir", text, StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData("10.0.0.0/24", "10.0.0.0/24:7400-7499")]
     [InlineData("fd00::/64", "[fd00::/64]:7400-7499")]
