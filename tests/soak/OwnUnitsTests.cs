@@ -51,7 +51,7 @@ public sealed class OwnUnitsTests
         Assert.Equal("4", guest.Run($"for pid in $(systemctl show --value --property=MainPID {NewUnits}); do "
             + "grep ^Uid: /proc/$pid/status; done | grep -c -w $(id -u fastblock)"));
         Assert.Equal("600\n600", guest.Run("stat -c %a /srv/mon.img /srv/osd.img"));
-        Assert.Equal("fastblock-front kvm 770", guest.Run("stat -c '%U %G %a' /var/lib/fastblock/vhost/vm"));
+        Assert.Equal("fastblock-front kvm 660", guest.Run("stat -c '%U %G %a' /var/lib/fastblock/vhost/vm"));
         Assert.Equal("fastblock-mon.service fastblock-osd@2.service fastblock-vhost.service",
             guest.Run($"cd {Own}/multi-user.target.wants && echo *"));
     }

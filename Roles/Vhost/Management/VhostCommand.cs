@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.IO;
 using System.Text;
+using Fastblock.Native.Linux;
 using Fastblock.Net.Transport.Tcp;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Shared.CommandLine;
@@ -44,11 +45,17 @@ internal static class VhostCommand
             Description = "HTTP address for /metrics and /health.",
             HelpName = "ADDR:PORT",
         };
+        Option<string?> group = new("--socket-group")
+        {
+            Description = "Let this group, such as that of QEMU, use the disks' sockets, too. Otherwise only root and "
+                + "this user may.",
+            HelpName = "GROUP",
+        };
         ManualCommand vhost = new("vhost",
             "Give images to virtual machines as disks (vhost-user-blk), until SIGINT or SIGTERM. The disks are made "
                 + "with 'vhost disk create' and come back with it.",
             "fastblock vhost --socket-dir /var/lib/fastblock/vhost", "fastblock vhost disk create vm1 vol/vm1");
-        foreach (Option option in (Option[])[Folder, Rpc, cores, metrics, CommonOptions.ImageKey])
+        foreach (Option option in (Option[])[Folder, Rpc, group, cores, metrics, CommonOptions.ImageKey])
         {
             vhost.Options.Add(option);
         }
@@ -62,6 +69,7 @@ internal static class VhostCommand
             {
                 Folder = where,
                 RpcSocket = RpcSocketOf(parsed),
+                SocketGroup = parsed.GetValue(group) is string name ? GroupOf(name) : null,
                 CoreMask = parsed.GetValue(cores) is string mask ? CoreMask.Parse(mask) : config.Vhost.CoreMask,
                 Reload = reload,
                 MetricsAddress = parsed.GetValue(metrics) ?? config.Vhost.MetricsAddress,
@@ -69,6 +77,9 @@ internal static class VhostCommand
             return FrontEndProcess.Run(parsed, options, process => VhostService.RunAsync(process, options));
         });
     }
+
+    private static uint GroupOf(string name) => UserGroups.IdOf(name)
+        ?? throw new OperatorException(ExitCode.Usage, $"--socket-group: this machine has no group '{name}'");
 
     internal static string FolderOf(ParseResult parsed) =>
         Path.GetFullPath(parsed.GetValue(Folder) ?? CommonOptions.ConfigOf(parsed).Vhost.SocketDir);

@@ -8,8 +8,10 @@ using Fastblock.Roles.Vhost.Session;
 namespace Fastblock.Roles.Vhost.Management;
 
 /// <summary>Unix socket of one disk, for one guest at a time. Lives on its volume's core.</summary>
+/// <param name="group">Id of the group that may connect, besides root and the owner; null = none.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The session frees its socket when it ends.")]
-internal sealed class VhostController(string name, string path, VhostVolume volume, Log log) : IStreamListener
+internal sealed class VhostController(string name, string path, uint? group, VhostVolume volume, Log log)
+    : IStreamListener
 {
     /// <summary>Maximum wait for the end of a session, and for its requests in flight when the disk is taken away. A
     /// disk that is unplugged and plugged in again has its new front end before the old session has ended.</summary>
@@ -33,7 +35,8 @@ internal sealed class VhostController(string name, string path, VhostVolume volu
     public string? Start()
     {
         if (_listener is not null) { return null; }
-        Errno error = volume.Core.Streams.Listen(StreamAddress.OfUnix(path), this, out _listener, waits: false);
+        StreamAddress address = StreamAddress.OfUnix(path) with { IsPrivate = true, Group = group };
+        Errno error = volume.Core.Streams.Listen(address, this, out _listener, waits: false);
         if (error != Errno.None) { return $"cannot listen on {path}: {ErrnoText.Of(error)}"; }
         log.Info($"disk '{name}' of volume '{volume.Spec.Name}' at {path}");
         return null;

@@ -10,4 +10,7 @@ internal sealed record VhostServeOptions() : FrontEndOptions("vhost")
 
     /// <summary>Path of the management socket.</summary>
     public required string RpcSocket { get; init; }
+
+    /// <summary>Id of the group that may use the disks' sockets; null = none.</summary>
+    public uint? SocketGroup { get; init; }
 }

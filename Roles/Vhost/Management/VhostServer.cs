@@ -22,7 +22,7 @@ namespace Fastblock.Roles.Vhost.Management;
 /// <summary>All volumes and sockets of a process. Called on the first core; work for another core is done there. Every
 /// change by an operator is durable before it is acknowledged. Refusals are <see cref="OperatorException"/>s.</summary>
 internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCore> cores, string folder,
-    MetricsRegistry metrics, Log log)
+    uint? socketGroup, MetricsRegistry metrics, Log log)
 {
     /// <summary>Interval at which the server keeps retrying to open an image after a restart, without a
     /// limit.</summary>
@@ -69,7 +69,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
                 throw new OperatorException(ExitCode.WrongState,
                     $"{StatePath}: disk '{name}' names a volume '{volume}' that is not there");
             }
-            known.Controller = new VhostController(name, PathOf(name), known, log);
+            known.Controller = new VhostController(name, PathOf(name), socketGroup, known, log);
             _controllers.Add(name, known.Controller);
         }
         foreach (VhostVolume volume in _volumes.Values)
@@ -196,7 +196,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
         }
         using Change change = Begin(volume.Spec.Name);
         if (coreMask != 0) { volume = await PlaceAsync(volume, coreMask); }
-        VhostController controller = new(name, PathOf(name), volume, log);
+        VhostController controller = new(name, PathOf(name), socketGroup, volume, log);
         if (await ReactorCall.RunAsync(session.Reactor, volume.Core.Reactor, () => controller.Start()) is string wrong)
         {
             throw new OperatorException(ExitCode.WrongState, wrong);

@@ -30,7 +30,7 @@ internal static class VhostService
         process.StartReports(HostName.Full);
         session.ImageKeys.ServesManyImages = true;
         session.ImageKeys.PatienceNanos = 20 * Units.NanosPerSecond; // `vhost disk` waits 30 s for its answer
-        VhostServer server = new(session, cores, options.Folder, process.Metrics, process.Log);
+        VhostServer server = new(session, cores, options.Folder, options.SocketGroup, process.Metrics, process.Log);
         RpcServer rpc = new(cores[0].Streams, new VhostRpc(server));
         Errno error = rpc.Listen(options.RpcSocket);
         if (error != Errno.None) { throw OperatorException.FromErrno(error, $"cannot listen on {options.RpcSocket}"); }
