@@ -20,6 +20,10 @@ internal sealed class SystemdServers(HostLayout files) : HostServers(files)
     /// <summary>True if the units of the package are installed.</summary>
     public static bool HasUnits => Run("systemctl", "cat", Server.Mon.Unit).Code == 0;
 
+    /// <summary>Returns a property of a server's unit, as 'systemctl show' prints it.</summary>
+    public static string PropertyOf(Server server, string name) =>
+        Require("systemctl", "show", "--value", $"--property={name}", server.Unit).Trim();
+
     public override List<Server> Running()
     {
         List<Server> running = [];

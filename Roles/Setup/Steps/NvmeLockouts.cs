@@ -4,12 +4,9 @@ using System.IO;
 using System.Linq;
 using System.Net;
 using Fastblock.Native.Linux;
-using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 
@@ -32,12 +29,12 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         List<string> options =
             new NoteFile(host.Files.EnvironmentOf(Server.Nvmf)).ArgumentsOf(HostServers.OptionsVariable);
         NvmfConfig config = host.Cluster.Config().Nvmf;
-        string file = Path.Combine(host.Files.Root, "etc/nvme/hostnqn");
-        NvmeLockouts lockouts = new(map, File.Exists(file) ? File.ReadAllText(file).Trim() : "");
+        NvmeLockouts lockouts = new(map, OwnHostOf(host.Files));
         List<string> lines = [];
         if (ImageIn(options) is not null)
         {
-            if (RunsOlderGateway(host)) { lines = OfImage(options, config, host.Files.EnvironmentOf(Server.Nvmf)); }
+            bool isOlder = UpgradeCheck.RunsOlder(host, Server.Nvmf.Role);
+            if (isOlder) { lines = OfImage(options, config, host.Files.EnvironmentOf(Server.Nvmf)); }
         }
         else if (gateway is not null) { lines = lockouts.At(gateway, HasTrust(options, config), host.Files.Config); }
         if (lines.Count == 0) { return; }
@@ -46,21 +43,35 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
             + string.Join("\n  ", lines));
     }
 
+    /// <summary>Returns a line for each loss at a gateway of 0.4.0 that the operator has started.</summary>
+    public static List<string> OfProcess(ThisHost host, FrontEndLine process, NvmfConfig config)
+    {
+        if (ImageIn(process.Options) is not null) { return OfImage(process.Options, config, "its command line"); }
+        ClusterMap map = host.Cluster.Read(session => session.MapAsync());
+        NvmeLockouts lockouts = new(map, OwnHostOf(host.Files));
+        string? name = process.ValuesOf("--name").LastOrDefault();
+        IEnumerable<GatewayInfo> gateways = map.Fabrics.Gateways
+            .Where(one => name is null ? one.IsAlive && one.Host == HostName.Full : one.Name == name);
+        bool hasTrust = HasTrust(process.Options, config);
+        return [.. gateways.SelectMany(one => lockouts.At(one, hasTrust, "its configuration")).Distinct()];
+    }
+
     /// <summary>Returns a line for each loss at a gateway of 0.4.0 that serves a single image.</summary>
     /// <param name="file">Path of the file with its options.</param>
     public static List<string> OfImage(List<string> options, NvmfConfig config, string file)
     {
         List<string> lines = [];
         string? image = ImageIn(options);
-        if (ValuesOf(options, "--nqn").Count == 0)
+        if (FrontEndLine.ValuesOf(options, "--nqn").Count == 0)
         {
             lines.Add($"{image} would get another NQN: add --nqn to {file}, with the one that 'nvme list-subsys' shows "
                 + "on its hosts");
         }
-        IReadOnlyList<string> listen = ValuesOf(options, "--listen") is { Count: > 0 } given ? given : config.Listen;
+        IReadOnlyList<string> listen =
+            FrontEndLine.ValuesOf(options, "--listen") is { Count: > 0 } given ? given : config.Listen;
         bool isLocal = listen.All(one =>
             one.StartsWith("127.", StringComparison.Ordinal) || one.StartsWith("[::1]", StringComparison.Ordinal));
-        if (!isLocal && !HasTrust(options, config) && ValuesOf(options, "--secret-file").Count == 0)
+        if (!isLocal && !HasTrust(options, config) && FrontEndLine.ValuesOf(options, "--secret-file").Count == 0)
         {
             lines.Add($"the hosts of {image} have no secret: add {TrustedNetworks.OptionName} ADDR/BITS to {file}, or "
                 + "add --secret-file FILE and connect them anew");
@@ -92,12 +103,13 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
     }
 
     private static bool HasTrust(List<string> options, NvmfConfig config) =>
-        config.TrustNetwork.Count > 0 || ValuesOf(options, TrustedNetworks.OptionName).Count > 0;
+        config.TrustNetwork.Count > 0 || FrontEndLine.ValuesOf(options, TrustedNetworks.OptionName).Count > 0;
 
-    private static bool RunsOlderGateway(ThisHost host) =>
-        host.Cluster.Ask(new ControlRequest { Versions = new() }).VersionsResult.Servers.Any(server =>
-            RunTimeSettings.RoleOf(server.Name) == Server.Nvmf.Role && server.Host == HostName.Full
-            && ProductVersion.IsOlder(server.Version, Levels.OwnRelease));
+    private static string OwnHostOf(HostLayout files)
+    {
+        string file = Path.Combine(files.Root, "etc/nvme/hostnqn");
+        return File.Exists(file) ? File.ReadAllText(file).Trim() : "";
+    }
 
     /// <summary>Returns the argument POOL/IMAGE of a gateway; null = it serves the subsystems.</summary>
     internal static string? ImageIn(List<string> options)
@@ -110,12 +122,6 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
             isValue = isOption && word is not ("--read-only" or "--json") && !word.Contains('=');
         }
         return null;
-    }
-
-    private static List<string> ValuesOf(List<string> options, string name)
-    {
-        List<string> words = [.. options.SelectMany(word => word.Split('=', 2))];
-        return [.. words.Where((_, at) => at > 0 && words[at - 1] == name)];
     }
 
     private void AddVolumes(List<string> lines, SubsystemInfo subsystem)

@@ -58,6 +58,7 @@ internal sealed class RollingRestart(ThisHost host)
             ? new Server(role, string.Concat(instance)) : null;
         if (running.Count + stopped.Count == 0 && unfinished is null)
         {
+            if (!isForced) { OtherFrontEnds.TellLockouts(host); }
             throw new OperatorException(ExitCode.NotFound, "restart: no server of this host runs"
                 + (_servers is SystemdServers ? " as a unit of the package"
                     : " that 'fastblock init' or 'join' has made"));
@@ -77,7 +78,12 @@ internal sealed class RollingRestart(ThisHost host)
             if (unfinished is not null && gone.Contains(unfinished)) { NoteRenewing(unfinished = null, 0); }
         }
         stopped.ForEach(_servers.Start);
-        if (!isForced) { NvmeLockouts.RequireNone(host, Name); }
+        if (!isForced)
+        {
+            OtherFrontEnds.TellLockouts(host);
+            NvmeLockouts.RequireNone(host, Name);
+            UpgradeCheck.RequireSocketGroup(host, running);
+        }
         foreach (Server server in running.Union(stopped).Where(server => IsUnknown(server, map)).ToArray())
         {
             ClusterCalls.Tell($"{server.Name} is passed over: the cluster does not have it. If it was removed, stop "

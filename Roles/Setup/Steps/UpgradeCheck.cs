@@ -1,9 +1,13 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Settings;
 
 namespace Fastblock.Roles.Setup.Steps;
 
@@ -36,6 +40,26 @@ internal static class UpgradeCheck
             Reason = ErrorCode.UpgradeNeeded,
         };
     }
+
+    /// <summary>Refuses to restart vhost with a unit of the operator's that opens the sockets by its umask.</summary>
+    public static void RequireSocketGroup(ThisHost host, List<Server> running)
+    {
+        if (host.Servers is not SystemdServers || !running.Contains(Server.Vhost)) { return; }
+        string pid = SystemdServers.PropertyOf(Server.Vhost, "MainPID");
+        string line = SystemdServers.PropertyOf(Server.Vhost, "ExecStart")
+            + new NoteFile(host.Files.EnvironmentOf(Server.Vhost))[HostServers.OptionsVariable];
+        bool losesGroup = FrontEndLine.Of($"/proc/{pid}", Server.Vhost.Role).LetsGroupWrite
+            && !line.Contains("--socket-group", StringComparison.Ordinal);
+        if (!losesGroup || !RunsOlder(host, Server.Vhost.Role)) { return; }
+        throw new OperatorException(ExitCode.WrongState, "restart: nothing was stopped, because guests would lose the "
+            + $"sockets of their disks: add --socket-group with the group of QEMU to ExecStart of {Server.Vhost.Unit}");
+    }
+
+    /// <summary>True if a front end with this role runs an earlier release on this machine.</summary>
+    public static bool RunsOlder(ThisHost host, string role) =>
+        host.Cluster.Ask(new ControlRequest { Versions = new() }).VersionsResult.Servers.Any(server =>
+            RunTimeSettings.RoleOf(server.Name) == role && server.Host == HostName.Full
+            && ProductVersion.IsOlder(server.Version, Levels.OwnRelease));
 
     private static bool IsTooOld(ServerVersion server) =>
         server.Version.Length > 0 && ProductVersion.IsOlder(server.Version, Levels.PreviousRelease);
