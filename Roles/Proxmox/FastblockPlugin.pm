@@ -5,7 +5,7 @@ package PVE::Storage::Custom::FastblockPlugin;
 
 use v5.36;
 
-use Fcntl qw(LOCK_EX LOCK_NB LOCK_SH);
+use Fcntl qw(LOCK_EX LOCK_NB LOCK_SH O_CREAT O_EXCL O_WRONLY);
 use JSON ();
 use List::Util qw(any first max min);
 use Time::HiRes ();
@@ -29,6 +29,7 @@ my $BASE_SNAPSHOT = 'pve.base';    # no snapshot of Proxmox has a dot
 my $ANY_BASE_SNAPSHOT = qr/\A\Q$BASE_SNAPSHOT\E(?:\.\d+)?\z/a;    # earlier ones end in their id
 my $MOST_HOLDS = 256;      # one backup task may activate more volumes than it may have open files
 my $COPY_SECONDS = 300;    # a copy waits for two locks before it asks for its source's path
+my $CLAIM_LABEL = 'proxmox.storage';
 my $STREAM = 'raw+size';
 my $NAME = qr/[[:alnum:]][\w.-]*/a;
 my $VOLUME = qr/(vm|base)-(\d+)-[\w.-]+/a;
@@ -143,6 +144,68 @@ sub row_of_pool ($scfg, $rows) {
 sub usage ($storeid, $scfg, $cache) {
     return $cache->{fastblock}{$storeid} //=
         row_of_pool($scfg, fastblock($storeid, ['df'], seconds => $SETTINGS{status_seconds})->{pools});
+}
+
+# ---- Claims: an empty image names the one storage that may use a pool and prefix
+
+sub read_file ($path) {
+    open my $file, '<', $path or die "fastblock: cannot read $path: $!\n";
+    my $text = <$file>;
+    close $file;
+    return $text // '';
+}
+
+# Returns a random name that all nodes of this Proxmox cluster share. Its own name may be that of another one, too.
+sub cluster_id () {
+    my $path = "$SETTINGS{keys}/fastblock.id";
+    mkdir $SETTINGS{keys}, oct 700;
+    if (!-e $path && sysopen my $file, $path, O_WRONLY | O_CREAT | O_EXCL, oct 600) {
+        print {$file} read_file('/proc/sys/kernel/random/uuid');
+        close $file or die "fastblock: cannot write $path: $!\n";
+    }
+    return checked("id: if $path stays so, remove it", $NAME, read_file($path) =~ s/\n//r);
+}
+
+sub claim_spec ($scfg) { return pool_of($scfg) . '/' . prefix_of($scfg) . 'proxmox-storage' }
+
+sub claimant ($storeid) { return cluster_id() . '/' . checked('storage', $NAME, $storeid) }
+
+# Returns the storage that the claim names, or undef.
+sub holder ($storeid, $scfg) {
+    my @ask = ('image', 'info', claim_spec($scfg));
+    my $image = fastblock($storeid, \@ask, allow => ['no_image'], seconds => $SETTINGS{status_seconds});
+    return $image ? $image->{labels}{$CLAIM_LABEL} : undef;
+}
+
+# Dies if another storage has the pool and prefix. Removing a guest there would delete disks with its number here.
+sub claim ($storeid, $scfg) {
+    my ($spec, $own) = (claim_spec($scfg), claimant($storeid));
+    my $holder = holder($storeid, $scfg);
+    if (!defined $holder) {
+        fastblock($storeid, ['image', 'create', $spec, '--size', '4K', '--label', "$CLAIM_LABEL=$own"],
+            allow => ['exists']);
+        $holder = holder($storeid, $scfg) // 'without a name';
+    }
+    return if $holder eq $own;
+    die "fastblock: the storage $holder uses this pool and prefix, and removing a guest could delete its disks: add "
+        . "this storage with another --pool or --fastblock-prefix. If that storage is gone, take its disks over "
+        . "with 'fastblock image label $spec $CLAIM_LABEL=$own'\n";
+}
+
+# A storage whose plug-in is older has disks, but no claim.
+sub refuse_unclaimed_disks ($class, $storeid, $scfg) {
+    return if defined holder($storeid, $scfg);
+    my ($volume) = $class->list_images($storeid, $scfg)->@* or return;
+    my ($spec, $own) = (claim_spec($scfg), claimant($storeid));
+    die "fastblock: $volume->{volid} exists already, and may belong to another Proxmox cluster: choose another --pool "
+        . "or --fastblock-prefix. If the disks are this cluster's, first run 'fastblock image create $spec --size 4K "
+        . "--label $CLAIM_LABEL=$own'\n";
+}
+
+# The claim stays as long as there are disks to protect.
+sub release ($class, $storeid, $scfg) {
+    return if (holder($storeid, $scfg) // '') ne claimant($storeid) || $class->list_images($storeid, $scfg)->@*;
+    return fastblock($storeid, ['image', 'rm', claim_spec($scfg)]);
 }
 
 # ---- Devices of this node
@@ -440,17 +503,33 @@ sub store_key ($storeid, $text) {
     return;
 }
 
-sub on_add_hook ($class, $storeid, $scfg, %secrets) { return store_key($storeid, $secrets{keyring}) }
+sub on_add_hook ($class, $storeid, $scfg, %secrets) {
+    store_key($storeid, $secrets{keyring});
+    my $succeeded = eval {
+        refuse_unclaimed_disks($class, $storeid, $scfg);
+        claim($storeid, $scfg);
+        1;
+    };
+    return if $succeeded;
+    chomp(my $failure = $@);
+    store_key($storeid, undef);
+    die "$failure\n";
+}
 
 sub on_update_hook ($class, $storeid, $changes, %secrets) {
     store_key($storeid, $secrets{keyring}) if exists $secrets{keyring};
     return;
 }
 
-sub on_delete_hook ($class, $storeid, @) { return store_key($storeid, undef) }
+# A storage can be removed although its cluster is gone.
+sub on_delete_hook ($class, $storeid, $scfg, @) {
+    eval { release($class, $storeid, $scfg); 1 } or warn "fastblock: the claim of $storeid stays: $@\n";
+    return store_key($storeid, undef);
+}
 
 sub activate_storage ($class, $storeid, $scfg, $cache = undef, @) {
     usage($storeid, $scfg, $cache);
+    claim($storeid, $scfg);
     return 1;
 }
 

@@ -6,7 +6,7 @@
 use v5.36;
 
 use Fcntl qw(SEEK_END);
-use File::Temp qw(tempfile);
+use File::Temp qw(tempdir tempfile);
 use POSIX ();
 use Scalar::Util ();
 use Test::More;
@@ -60,6 +60,36 @@ sub storage () {
     is((stat $file)[2] & oct 777, oct 600, 'the key is private');
     $PLUGIN->on_delete_hook('lab', $storages->{lab});
     return is_deeply([glob "$file*"], [], 'and goes with its storage');
+}
+
+sub two_clusters () {
+    my $scfg = { pool => 'vol', 'fastblock-prefix' => 'two' };
+    my $other = tempdir(CLEANUP => 1);
+    my $elsewhere = sub ($method, @more) {
+        local $PVE::Storage::Custom::FastblockPlugin::SETTINGS{keys} = $other;
+        return $PLUGIN->$method('two', $scfg, @more);
+    };
+    my $add_elsewhere = sub { $elsewhere->('on_add_hook', keyring => $key) };
+    $PLUGIN->on_add_hook('two', $scfg, keyring => $key);
+    refuses(qr/--fastblock-prefix/, $add_elsewhere);
+    ok(!-e "$other/two.fastblock", 'a refused storage leaves no key');
+    refuses(qr/--fastblock-prefix/, sub { $PLUGIN->on_add_hook('twin', $scfg, keyring => $key) });
+
+    $PLUGIN->alloc_image('two', $scfg, 100, 'raw', undef, 4);
+    admin(qw(image rm vol/two.proxmox-storage));    # as with an older plug-in
+    refuses(qr/may belong to another Proxmox cluster/, $add_elsewhere);
+    ok($PLUGIN->activate_storage('two', $scfg), 'a storage that exists claims its disks');
+    $elsewhere->('on_update_hook', keyring => $key);
+    my ($remedy) = eval { $elsewhere->('activate_storage') } ? () : $@ =~ /'fastblock (image label .*)'/;
+    ok($remedy, 'the storage of a second cluster stays inactive');
+
+    $PLUGIN->on_delete_hook('two', $scfg);
+    refuses(qr/uses this pool and prefix/, $add_elsewhere);
+    admin(split / /, $remedy);
+    $add_elsewhere->();
+    $elsewhere->('free_image', 'vm-100-disk-0');
+    $elsewhere->('on_delete_hook');
+    return is_deeply(admin(qw(image ls vol --prefix two)), [], 'an empty storage takes its claim along');
 }
 
 sub names_and_sizes () {
@@ -399,7 +429,7 @@ sub without_cluster () {
 
 Rig::leave_dead_writer('vol/dead.vm-140-disk-0');    # its time runs out during the other tests
 for my $test (
-    qw(storage names_and_sizes snapshots two_nodes left_devices two_guests other_writers two_starts),
+    qw(storage two_clusters names_and_sizes snapshots two_nodes left_devices two_guests other_writers two_starts),
     qw(copies templates kills streams)
 ) {
     subtest $test => sub { on(a => main->can($test)) };
@@ -407,4 +437,5 @@ for my $test (
 on(a => \&without_cluster);
 is(volumes('fb'), '', 'no volume is left');
 is_deeply(on($_ => sub { admin(qw(map ls))->{devices} }), [], "no device is left on $_") for qw(a b);
+$PLUGIN->on_delete_hook('fb', $storages->{fb});    # the next run is another Proxmox cluster
 done_testing();
