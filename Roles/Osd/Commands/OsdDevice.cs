@@ -44,6 +44,7 @@ internal sealed class OsdDevice : IDisposable
             long bytes = SizeText.Parse(path[MemoryPrefix.Length..], "--device mem:SIZE");
             return new OsdDevice(null, Math.Max(Units.BlockBytes, bytes / Units.BlockBytes * Units.BlockBytes));
         }
+        DeviceFile.RequireDurable(path, "osd");
         return new OsdDevice(DeviceFile.Open(path, "osd", access), 0);
     }
 

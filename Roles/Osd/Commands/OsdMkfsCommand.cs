@@ -93,6 +93,7 @@ internal static class OsdMkfsCommand
         bool isAsked = false;
         try
         {
+            DeviceFile.RequireDurable(path, "osd mkfs");
             using IDeviceFile opened = DeviceFile.Open(path, "osd mkfs",
                 new DeviceAccess { AllowsNoIommu = allowsNoIommu, NewBlobBytes = newBytes, MayOverwrite = force });
             IBlockDevice device = opened.On(session.Reactor);

@@ -81,6 +81,10 @@ internal sealed class RollingRestart(ThisHost host)
         if (!isForced)
         {
             OtherFrontEnds.TellLockouts(host);
+            foreach (Server server in running.Where(one => one.IsOsd || one == Server.Mon))
+            {
+                DeviceFile.RequireDurable(_servers.DeviceOf(server), "restart: nothing was stopped");
+            }
             NvmeLockouts.RequireNone(host, Name);
             UpgradeCheck.RequireSocketGroup(host, running);
         }

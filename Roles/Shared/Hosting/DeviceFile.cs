@@ -53,7 +53,15 @@ internal static class DeviceFile
     public static UringFile Open(string path, string who)
     {
         RefuseSpdk(path, who);
+        RequireDurable(path, who);
         return (UringFile)Open(path, who, new DeviceAccess());
+    }
+
+    /// <summary>Refuses a file that would lose acknowledged writes in a power cut.</summary>
+    public static void RequireDurable(string path, string who)
+    {
+        if (Ext4Journal.WhyUnsafe(path) is not { } why) { return; }
+        throw new OperatorException(ExitCode.WrongState, $"{who}: {why}");
     }
 
     /// <summary>Opens the device of a monitor, whether that runs or not, to leave an order on it.</summary>

@@ -24,9 +24,11 @@ socket=$1 console=$2 network=$3 number=$4 disks=$5
 shift 5
 image=$(bash "$(dirname "$0")/debian.sh") || exit
 . "$(dirname "$0")/common.sh"
-for program in debugfs gcc; do command -v $program > /dev/null || skip "$program is not installed"; done
+for program in debugfs tune2fs gcc; do command -v $program > /dev/null || skip "$program is not installed"; done
 
 cp --sparse=always "$image" "$work/disk0" || exit 1
+# On this Linux, servers refuse files on ext4 without a journal.
+tune2fs -J size=16 "$work/disk0" > /dev/null || exit 1
 gcc -O2 -static -Wall -o "$work/steady" "$(dirname "$0")/steady.c" || exit 1
 echo "host$number" > "$work/hostname"
 printf '%032x\n' "$number" > "$work/machine-id"
