@@ -76,7 +76,8 @@ internal static class OsdCommand
 
     private static readonly Option<string?> HostOption = new("--host")
     {
-        Description = "Failure domain, when it is not the one that mkfs was told any more.",
+        Description = "Failure domain, when it is not the one that mkfs was told any more. Also lets the OSD start on a "
+            + "disk that another machine has used.",
         HelpName = "NAME",
     };
 
@@ -192,6 +193,7 @@ internal static class OsdCommand
             Reactors = Math.Max(1, BitOperations.PopCount(mask)),
             AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
         });
+        if (opened.Disk is { } disk) { DiskClaim.Take(disk, config, isHostGiven: options.Host.Length > 0); }
         OsdMkfs.Registered? format = opened.IsMemory
             ? Register(parsed, opened, parsed.GetValue(HostOption) ?? HostName.Full) : null;
         using ServerProcess process = new(new ServerProcessOptions

@@ -32,6 +32,9 @@ internal sealed class OsdDevice : IDisposable
     /// <summary>Kind of the device, for the log: it decides how fast the log can be.</summary>
     public string Kind => _file?.Kind ?? "memory";
 
+    /// <summary>The block device; null for a file, memory, or a disk of SPDK.</summary>
+    public UringFile? Disk => _file is UringFile { IsBlockDevice: true } disk ? disk : null;
+
     public long SizeBytes => _file?.SizeBytes ?? _memoryBytes;
 
     public static bool IsInMemory(string path) => path.StartsWith(MemoryPrefix, StringComparison.Ordinal);

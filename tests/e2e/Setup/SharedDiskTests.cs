@@ -1,0 +1,47 @@
+using System.Diagnostics;
+using System.IO;
+using Fastblock.Native.Base;
+using Fastblock.Roles.Setup.Local;
+using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Integration;
+using Xunit;
+
+namespace Fastblock.Tests.E2e.Setup;
+
+/// <summary>Goal: an OSD starts on another machine only after 'osd move'. Method: two loop devices on one file share no
+/// lock, and a namespace gives the second machine its name.</summary>
+[Collection(E2eCollection.Name)]
+public sealed class SharedDiskTests
+{
+    private const long DiskBytes = 256 * Units.MiB;
+
+    [Needs("ip", "nft", "nsenter", "unshare", "losetup", "hostname")]
+    public void A_second_machine_leaves_the_disk_alone_until_it_is_moved()
+    {
+        using TempDirectory folder = new();
+        using LoopDisk disk = new(folder.File("disk"), DiskBytes), twin = new(folder.File("disk"), DiskBytes);
+        using NetLab net = NetLab.Create(["h1"]); // ends the servers, too
+        LabHost host = new(net, folder.File(""), "h1");
+        _ = host.Do("init", "--host", "h1", "--disks", disk.Path, "--shards", "1", "--yes").Ok();
+        string config = folder.File("other.toml");
+        File.WriteAllText(config, $"[cluster]\nmons = [\"{host.Address}:7300\"]\n");
+        string[] onOther = ["unshare", "--uts", "sh", "-c", "hostname other && exec \"$@\"", "sh", Binary.Path, "osd",
+            "--device", twin.Path, "--config", config, "--public-address", $"{host.Address}:0", "--key"];
+        host.Program([.. onOther, host.Files.AdminKey]).Refused(5, "It still runs there");
+
+        DetachedServers servers = new(host.Files, "h1");
+        servers.Stop(Server.Osd(0));
+        AwaitOsd(host, "down");
+        host.Program([.. onOther, host.Files.AdminKey]).Refused(5, "'fastblock osd move 0 --host other'");
+        host.Program([.. onOther, "none"]).Refused(6, "could not be asked");
+
+        _ = host.Cli("osd", "move", "0", "--host", "other").Ok();
+        string[] enter = net.Enter("h1");
+        using Process moved = Shell.Start(enter[0], [.. enter[1..], .. onOther, host.Files.AdminKey]);
+        AwaitOsd(host, "up");
+        host.Cli("osd", "--device", disk.Path).Refused(5, "osd.0 on other");
+    }
+
+    private static void AwaitOsd(LabHost host, string state) => Shell.Until($"osd.0 to be {state}",
+        () => host.Cli("osd", "ls", "--json").Json()[0].GetProperty("up").GetBoolean() == (state == "up"));
+}
