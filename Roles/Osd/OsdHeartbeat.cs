@@ -246,6 +246,7 @@ internal sealed class OsdHeartbeat
             SizeBytes = TotalSize(),
             SpareBytes = Spare?.Measure() ?? 0,
             Full = !_isComplete.AsSpan().Contains(false),
+            LacksMargins = _options.IsOnBlockDevice && Spare is { LacksMargins: true },
             OpenMetrics = _options.HasOpenMetrics,
             Features = (ulong)_options.Features,
             Metrics = _options.Metrics?.Invoke(),

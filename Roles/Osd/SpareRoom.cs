@@ -8,6 +8,9 @@ namespace Fastblock.Roles.Osd;
 /// <param name="logBytes">Size of a shard's log.</param>
 internal sealed class SpareRoom(IBlockDevice device, DeviceLabel label, long logBytes)
 {
+    /// <inheritdoc cref="Margins.AreLacking"/>
+    public bool LacksMargins { get; } = Margins.AreLacking(label, device.SizeBytes);
+
     /// <inheritdoc cref="DeviceGrowth.SpareBytes"/>
     public long Measure() => DeviceGrowth.SpareBytes(label, device.MeasureSize());
 

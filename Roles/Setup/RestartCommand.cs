@@ -29,20 +29,28 @@ internal static class RestartCommand
         restart.Options.Add(ThisHost.RootOption);
         return restart.Does(parsed =>
         {
-            using ThisHost host = new(parsed, patience: null);
-            if (parsed.GetValue(newMonitors)) { AllowNewMonitors(host); }
-            RollingRestart rolling = new(host);
-            List<string> names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
-            CommandOutput.Print(host.Json, json =>
+            string name;
+            List<string> names;
+            List<uint> old;
+            using (ThisHost host = new(parsed, patience: null))
+            {
+                if (parsed.GetValue(newMonitors)) { AllowNewMonitors(host); }
+                RollingRestart rolling = new(host);
+                name = rolling.Name;
+                names = rolling.Run(parsed.GetValue(force)).ConvertAll(server => server.Name);
+                old = parsed.GetValue(force) ? [] : OldDisks.Find(host.Servers);
+            }
+            foreach (uint id in old) { OldDisks.Remake(parsed, id); }
+            CommandOutput.Print(parsed.GetValue(CommonOptions.Json), json =>
             {
                 json.WriteStartObject();
-                json.WriteString("host", rolling.Name);
+                json.WriteString("host", name);
                 json.WriteStartArray("restarted");
                 names.ForEach(json.WriteStringValue);
                 json.WriteEndArray();
                 json.WriteEndObject();
             }, output => output.WriteLine(
-                $"{rolling.Name} has restarted {(names.Count > 0 ? string.Join(", ", names) : "its servers")}."));
+                $"{name} has restarted {(names.Count > 0 ? string.Join(", ", names) : "its servers")}."));
             return ExitCode.Ok;
         });
     }

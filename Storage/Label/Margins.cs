@@ -27,6 +27,22 @@ internal static class Margins
     /// <summary>Returns the margin at the end of a device. The wide one takes at most 0.4 %.</summary>
     public static int TailBytesOf(long deviceBytes) => deviceBytes >= 256L * WideTailBytes ? WideTailBytes : TailBytes;
 
+    /// <summary>True if a device has no margins, and a new mkfs would give it some.</summary>
+    public static bool AreLacking(DeviceLabel label, long deviceBytes)
+    {
+        FormatOptions anew = new()
+        {
+            Cluster = label.Cluster,
+            Kind = label.Kind,
+            NodeId = label.NodeId,
+            Device = label.Device,
+            Shards = label.Shards,
+            HasMargins = true,
+        };
+        return DeviceGeometry.TryPlan(deviceBytes, anew, out DeviceGeometry geometry, out _) is LabelStatus.Ok
+            && geometry.FirstPartBytes > label.FirstPartBytes;
+    }
+
     /// <summary>Erases what an earlier use of a device has left at its ends. The labels and the mark of the mkfs
     /// stay. Zeros are not written again, so a sparse file takes no room for them.</summary>
     public static async ReactorTask<Errno> ClearAsync(IBlockDevice device)

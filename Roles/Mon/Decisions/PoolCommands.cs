@@ -56,6 +56,8 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         if (WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (replicas == 2 && WhyNoPairs(Map.Cluster!, request.AllowLessSafety) is { } unfit) { return unfit; }
         List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
+        List<PlacementOsd> sound = osds.FindAll(osd => !facts.LacksMargins(osd.Id));
+        if (PlannerInput.CountDomains(sound) >= replicas) { osds = sound; }
         if (PgCountChange.WhyInvalid(request.PgCount) is { } invalid) { return invalid; }
         int pgCount = request.PgCount != 0 ? (int)request.PgCount
             : PgCountRule.Wanted(Map, pool with { PgCount = DefaultPgCount(osds.Count, replicas) }, bytes: 0);

@@ -183,6 +183,8 @@ internal sealed class CopyRoom
     /// PG.</summary>
     private long LeftOn(OsdInfo osd, PgInfo pg, long pgBytes, List<PgMember> beside)
     {
+        // A missing replica is the greater danger.
+        if (_facts.LacksMargins(osd.Id) && Lost is null && _lacksReplica?.Invoke(pg) is not true) { return -1; }
         bool isMarked = osd.Full || osd.NearFull;
         if (SpacesOf(osd.Id) is not { } spaces) { return isMarked ? -1 : MostBytes; }
         Space shard = ShardOf(spaces, pg);

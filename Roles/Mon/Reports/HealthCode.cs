@@ -139,6 +139,10 @@ internal sealed class HealthCode
         "two replicas may be on one machine: 'fastblock osd move ID --host NAME', with --rack if the machine stands "
             + "in another one");
 
+    public static readonly HealthCode OsdNoMargins = new("OSD_NO_MARGINS", HealthLevel.HealthErr,
+        "{0} OSD[|s] [has|have] an old format, in which a guest can make the disk look like a member of a RAID or ZFS",
+        "on its host, run 'fastblock osd remake ID'. If its data cannot move, add a disk first");
+
     public static readonly HealthCode ClusterFlags = new("CLUSTER_FLAGS", HealthLevel.HealthWarn,
         "{0} switch[|es] [is|are] set that keep[s|] the cluster from healing itself",
         "when the work is done: 'fastblock cluster unset noout' and 'fastblock cluster unset norebalance'");

@@ -186,6 +186,14 @@ internal sealed partial class HealthReport
         && facts.TryGetReport(id, out OsdReport? report)
         && nowNanos - report!.BootedNanos >= facts.Options.OsdUnreachableAfterNanos;
 
+    private void CheckMargins(HealthResult result)
+    {
+        // Operators wait for HEALTH_OK between the steps of an upgrade.
+        if (Map.Cluster is not { HasOwnLevel: true }) { return; }
+        AddItem(result, HealthCode.OsdNoMargins, Map.Osds.FindAll(osd => facts.LacksMargins(osd.Id))
+            .ConvertAll(osd => $"osd.{osd.Id.Value} on {osd.Host}"));
+    }
+
     private void CheckPlaces(HealthResult result)
     {
         SortedDictionary<(string Host, string Machine), SortedSet<string>> racks = [];

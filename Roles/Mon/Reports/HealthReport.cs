@@ -41,6 +41,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         AddItem(result, HealthCode.ClientCutOff, await outliers.CutOffClientsAsync(view, nowNanos));
         await CheckUnreachedAsync(result, nowNanos);
         CheckPlaces(result);
+        CheckMargins(result);
         await CheckPgsAsync(result, nowNanos);
         CheckRecovery(result);
         await CheckDamageAsync(result);

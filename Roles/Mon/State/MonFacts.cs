@@ -137,6 +137,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <inheritdoc cref="OsdReports.TryGet"/>
     public bool TryGetReport(OsdId id, out OsdReport? report) => OsdReports.TryGet(id, out report);
 
+    /// <inheritdoc cref="OsdReport.LacksMargins"/>
+    public bool LacksMargins(OsdId osd) => TryGetReport(osd, out OsdReport? report) && report!.LacksMargins;
+
     /// <inheritdoc cref="OsdReports.SilenceNanos"/>
     public long SilenceNanos(OsdId id, long nowNanos) => OsdReports.SilenceNanos(id, nowNanos);
 

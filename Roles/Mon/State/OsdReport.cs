@@ -101,6 +101,9 @@ internal sealed class OsdReport
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
 
+    /// <summary>True if data of clients lie where other programs look for their signatures.</summary>
+    public bool LacksMargins { get; set; }
+
     /// <summary>Place of the OSD's metrics; null = it serves none, or is of an older version.</summary>
     public MetricsTarget? Metrics { get; set; }
 

@@ -115,6 +115,7 @@ internal sealed class OsdReports
         report.HasNoRoom = request.StoreFull;
         report.FullPeers = [.. request.FullPeers.Take(ClusterLimits.MaxOsds)];
         report.HasOpenMetrics = request.OpenMetrics;
+        report.LacksMargins = request.LacksMargins;
         report.Metrics = request.Metrics is { Address.Length: <= ClusterLimits.MaxTextChars } told
             ? new MetricsTarget { Address = told.Address, Tls = told.Tls } : null;
         report.Load = request.Load is null ? null : Loads.Checked(request.Load);

@@ -194,6 +194,7 @@ internal static class OsdCommand
             AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
         });
         if (opened.Disk is { } disk) { DiskClaim.Take(disk, config, isHostGiven: options.Host.Length > 0); }
+        options = options with { IsOnBlockDevice = opened.Disk is not null };
         OsdMkfs.Registered? format = opened.IsMemory
             ? Register(parsed, opened, parsed.GetValue(HostOption) ?? HostName.Full) : null;
         using ServerProcess process = new(new ServerProcessOptions

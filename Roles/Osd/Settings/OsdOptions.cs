@@ -37,6 +37,9 @@ internal sealed record OsdOptions
     /// <summary>The physical disk; null = not known.</summary>
     public DiskRecord? Disk { get; init; }
 
+    /// <summary>True on a block device, which other programs of the machine search for their signatures.</summary>
+    public bool IsOnBlockDevice { get; init; }
+
     /// <summary>Class that the disk seems to have. It counts unless the OSD has one.</summary>
     public string DeviceClass { get; init; } = "";
 

@@ -33,7 +33,7 @@ public sealed class SharedDiskTests
         servers.Stop(Server.Osd(0));
         AwaitOsd(host, "down");
         host.Program([.. onOther, host.Files.AdminKey]).Refused(5, "'fastblock osd move 0 --host other'");
-        host.Program([.. onOther, "none"]).Refused(6, "could not be asked");
+        host.Program([.. onOther, "none"]).Refused(7, "could not be asked");
 
         _ = host.Cli("osd", "move", "0", "--host", "other").Ok();
         string[] enter = net.Enter("h1");
