@@ -76,8 +76,8 @@ internal static class OsdCommand
 
     private static readonly Option<string?> HostOption = new("--host")
     {
-        Description = "Failure domain, when it is not the one that mkfs was told any more. Also lets the OSD start on a "
-            + "disk that another machine has used.",
+        Description = "Failure domain, when it is not the one that mkfs was told any more. Also lets the OSD start on "
+            + "a disk that another machine has used.",
         HelpName = "NAME",
     };
 
