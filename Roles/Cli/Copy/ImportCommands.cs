@@ -44,6 +44,7 @@ internal static class ImportCommands
             long sizeBytes = parsed.GetValue(size) is { } text ? ImageCommand.ParseImageSize(text) : 0;
             using InputFile input = SourceFile.Open(parsed, parsed.GetRequiredValue(file));
             QemuLocks.KeepWritersOut(input);
+            DeviceClaim.KeepMountsOut(input);
             if (CommonOptions.TimeoutOf(parsed) > input.Patience) { input.Patience = CommonOptions.TimeoutOf(parsed); }
             return CopyRun.Run(parsed, run => ImportAsync(run, input, spec, sizeBytes));
         });

@@ -2,6 +2,8 @@ using System;
 using System.IO;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Roles.Cli.Copy.Files;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -121,6 +123,26 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
             fastblock image export vol/d3 $loop --force; fastblock image import $loop vol/d4
             """);
         rig.Same("vol/d4", "d.raw");
+    }
+
+    /// <summary>The test takes the claim that a mount would take.</summary>
+    [Needs("losetup")]
+    public void A_block_device_that_is_in_use_is_not_imported()
+    {
+        rig.MakeDisk("used", Mib, (0, 4096));
+        Shell.RunOrSkip("losetup", "--find", rig.PathOf("used"));
+        string loop = rig.Try("losetup -nO NAME -j used").Ok().Output.Trim();
+        try
+        {
+            using (OpenFile.At(loop, Libc.O_RDONLY | Libc.O_EXCL))
+            {
+                rig.Try($"fastblock image import {loop} vol/used").Refused(5, "is mounted or in use");
+                rig.Try($"fastblock image import - vol/used --format raw < {loop}").Refused(5, "is mounted or in use");
+            }
+            rig.Run($"fastblock image import {loop} vol/used");
+        }
+        finally { rig.Run($"losetup -d {loop}"); }
+        rig.Same("vol/used", "used");
     }
 
     [Needs("qemu-img")]
