@@ -28,7 +28,7 @@ internal static class MapCommand
         };
         Option<bool> readOnly = Flag("--read-only", "The device takes no writes.");
         Option<bool> incoming = Flag("--incoming", "Map an image that another host writes to. The first write here "
-            + "takes the image, and ends the other host's device.");
+            + "takes the image, and ends the other host's device. Implies --guest.");
         Option<bool> shared = Flag("--shared", "Be one of several writing hosts. The image needs --writers.");
         Option<bool> atBoot = Flag("--at-boot", "Map the image at every boot, until 'fastblock unmap'.");
         Option<bool> guest = Flag("--guest", "Mark a virtual machine's disk, which LVM and RAID here leave alone.");

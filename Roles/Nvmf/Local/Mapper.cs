@@ -170,7 +170,8 @@ internal sealed class Mapper(MonClient mon, Devices devices, HostCalls calls, Bo
             Attachment = await calls.AttachAsync(found.Volume, request),
             ReadOnly = request.ReadOnly,
             Shared = request.Shared,
-            Guest = request.Guest,
+            // The write with which udev assembles a RAID would take the image from its running writer.
+            Guest = request.Guest || request.Incoming,
             Ended = "",
         };
         // From now on the image cannot shrink.

@@ -177,6 +177,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
         using MapMachine a = new(_cluster, "a"), b = new(_cluster, "b", FrontEndRig.TwoCores);
         SocketKernel.Disk source = a.Map(image), target = b.Map(image with { Incoming = true });
         Assert.Equal(("write", "incoming"), (a.Client.List()[0].Mode, b.Client.List()[0].Mode));
+        Assert.Equal((false, true), (a.Client.List()[0].Guest, b.Client.List()[0].Guest));
         Assert.Equal(0, target.Read());
         _ = source.Write(1).Ok();
         Assert.Equal(1, target.Read());
