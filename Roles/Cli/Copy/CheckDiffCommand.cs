@@ -21,8 +21,8 @@ internal static class CheckDiffCommand
             if (ImportDiffCommand.IsFolder(parsed, path))
             {
                 using DiffFolder folder = new(path);
-                DiffChain chain =
-                    folder.FindChain(parsed.GetValue(ImportDiffCommand.To), parsed.GetValue(CopyOptions.TrustBase));
+                DiffChain chain = folder.FindNamedChain(
+                    parsed.GetValue(ImportDiffCommand.To), parsed.GetValue(CopyOptions.TrustBase));
                 chain.Check();
                 return Print(parsed, path, chain.Header, chain.Count, chain.Unchecked);
             }

@@ -30,7 +30,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
 
     public static readonly Option<string?> To = new("--to")
     {
-        Description = "For a folder: the snapshot at which the chain ends. Without it: the last one that is there.",
+        Description = "The snapshot at which the chain ends. A folder needs it.",
         HelpName = "SNAP",
     };
 
@@ -64,7 +64,7 @@ internal sealed class ImportDiffCommand(CopyRun run, SourceFile source, IDiffRea
             if (IsFolder(parsed, path))
             {
                 using DiffFolder folder = new(path);
-                DiffChain chain = folder.FindChain(parsed.GetValue(To), parsed.GetValue(CopyOptions.TrustBase));
+                DiffChain chain = folder.FindNamedChain(parsed.GetValue(To), parsed.GetValue(CopyOptions.TrustBase));
                 return Run(parsed, chain.Newest, chain, path, spec);
             }
             using InputFile input = SourceFile.Open(parsed, path);

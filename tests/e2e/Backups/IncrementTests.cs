@@ -156,7 +156,7 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
         Assert.Equal(1, rig.Try("flock backup/vm1 sh nightly vol/vm1 backup/vm1").Code);
         rig.Run(scripts[1]);
         rig.Run("set -- backup/vm1/*.diff; cp $2 good; printf x | dd of=$2 bs=1 seek=9999 conv=notrunc");
-        Assert.All([scripts[1], restore, "fastblock image check-diff backup/vm1"],
+        Assert.All([scripts[1], restore, "fastblock image check-diff backup/vm1 --to $(cat backup/vm1/latest)"],
             script => rig.Try(script).Refused(1, "checksum is wrong"));
         rig.Run("set -- backup/vm1/*.diff; rm $2; mkdir future; touch future/backup-9.diff");
         rig.Try(restore).Refused(3, "no diff in");
@@ -191,7 +191,7 @@ public sealed class IncrementTests(BackupRig rig) : IClassFixture<BackupRig>
             """);
         const string Check = "fastblock image check-diff --trust-base backup/aged";
         rig.Try(DiffScripts.For("aged")[2]).Refused(5, "--trust-base");
-        Assert.All([scripts[1], scripts[2], Check, $"{Check}/1.diff"],
+        Assert.All([scripts[1], scripts[2], $"{Check} --to 2", $"{Check}/1.diff"],
             script => rig.Try(script).Refused(1, "is not in 1.diff.sum"));
         Assert.Contains("sound has no checksum",
             rig.Try("fastblock image merge-diff sound backup/aged/2.diff unsure --trust-base").Ok().Error,

@@ -56,7 +56,9 @@ public sealed class RestoreTests(BackupRig rig) : IClassFixture<BackupRig>
             """);
         rig.Change("vol/c", "c.raw", "write -P 1 0 4M", "write -zu 4M 43M");
         rig.Run("fastblock snap create vol/c@2; fastblock image export-diff --from-snap 1 vol/c@2 c/2.diff");
-        const string Restore = "fastblock image import-diff c vol/back --json";
+        rig.Try("fastblock image check-diff c").Refused(2, "with --to");
+        rig.Try("fastblock image import-diff c vol/back").Refused(2, "with --to");
+        const string Restore = "fastblock image import-diff c vol/back --to 2 --json";
         Assert.Equal(5 * Mib, rig.Try(Restore).Json().GetProperty("copied_bytes").GetInt64());
         rig.Same("vol/back@2", "c.raw");
         foreach ((string place, int fill) in ((string, int)[])[("1M", 1), ("20M", 0), ("63M", 0)])
@@ -81,7 +83,7 @@ public sealed class RestoreTests(BackupRig rig) : IClassFixture<BackupRig>
             fastblock image create vol/t --size 1M; fastblock snap create vol/t@1
             fastblock image export-diff vol/s - | fastblock image import-diff - vol/t
             """);
-        rig.Try("fastblock image import-diff s vol/t").Refused(5, "has another snapshot");
+        rig.Try("fastblock image import-diff s vol/t --to 1").Refused(5, "has another snapshot");
     }
 
     [Fact]

@@ -112,6 +112,23 @@ public sealed class SealedDiffTests : IDisposable
         FormatBench.Refused("may be the last", () => Restore("d"));
     }
 
+    [Fact]
+    public void A_folder_that_may_have_lost_its_newest_diff_needs_the_name_of_its_end()
+    {
+        Write("1", ">a", Seal(0, 1));
+        Write("2", "a>b", Seal(1, 2));
+        FormatBench.Refused("end at snapshot 'b', but newer ones may be lost", () => CountDiffs(null));
+        Assert.Equal(2, CountDiffs("b"));
+        Write("3", "b>", Seal(2, 0));
+        Assert.Equal(3, CountDiffs(null));
+
+        int CountDiffs(string? to)
+        {
+            using DiffFolder folder = new(_bench.PathOf(""));
+            return folder.FindNamedChain(to, trustsBases: false).Count;
+        }
+    }
+
     [Theory]
     [InlineData(false, false)]
     [InlineData(false, true)]

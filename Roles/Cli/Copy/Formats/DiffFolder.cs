@@ -19,6 +19,17 @@ internal sealed class DiffFolder(string path) : IDisposable
     private readonly List<DiffReader> _diffs = [];
     private OperatorException? _damage;
 
+    /// <summary>Finds the chain that a command means. A folder that has lost its newest diffs looks complete, so the
+    /// user must name the end. Only a diff that ends at no snapshot can have no successor.</summary>
+    public DiffChain FindNamedChain(string? to, bool trustsBases)
+    {
+        DiffChain chain = FindChain(to, trustsBases);
+        if (to is not null || chain.Header.To.Length == 0) { return chain; }
+        throw new OperatorException(ExitCode.Usage, $"the diffs in {path} end at snapshot "
+            + $"'{InputFile.Printable(chain.Header.To)}', but newer ones may be lost: name the snapshot that you "
+            + "expect with --to");
+    }
+
     /// <param name="to">The snapshot at which the chain ends; null = the only one at which no diff begins.</param>
     /// <param name="trustsBases">True to link diffs by names where ids are missing.</param>
     public DiffChain FindChain(string? to, bool trustsBases)
