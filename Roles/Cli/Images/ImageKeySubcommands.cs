@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
@@ -255,7 +254,6 @@ internal static class ImageKeySubcommands
             key.RequireTaken(reply, $"the keys of image '{spec}' were not changed", "it is unknown whether the keys "
                 + $"of image '{spec}' were changed: keep both keys, and give the command again");
             number = reply.ImageKeysResult.Added;
-            foreach (string warning in key.Warnings) { Console.Error.WriteLine($"fastblock: {warning}"); }
             done = isRotation ? $"image '{spec}': key {number} replaces key {string.Join(" and key ", request.Remove)}"
                 : $"image '{spec}' has a new key {number}";
         }
@@ -272,6 +270,7 @@ internal static class ImageKeySubcommands
         if (!isRotation) { return ExitCode.Ok; }
         await SavedKeys.TellOfOldKeyAsync(session, spec);
         await ParentKeyRule.TellOfClonesAsync(session, spec, image);
+        key.RequireOldKeyEnded();
         return ExitCode.Ok;
     }
 

@@ -17,14 +17,14 @@ namespace Fastblock.Roles.Cli.Images;
 /// <param name="countRounds">Gives the rounds of PBKDF2 for a passphrase.</param>
 internal sealed class NewImageKey(SecretPlace place, string image, string? note, Func<int> countRounds)
 {
+    /// <summary>Ways in which the old secret may open the image after the planned rotation.</summary>
+    private readonly List<string> _waysLeft = [];
+
     private ImageSecret? _secret;
     private string? _madeFile;
 
     /// <summary>Path of the key file if this command has made it.</summary>
     public string? MadeFile => _madeFile;
-
-    /// <summary>Ways in which the old secret may open the image after the planned rotation.</summary>
-    public List<string> Warnings { get; } = [];
 
     public ImageKeyKind Kind => KeySlots.KindOf(Secret.Kind);
 
@@ -123,7 +123,7 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
             if (goes is true) { request.Remove.Add(slot.Number); }
             if (goes is null)
             {
-                Warnings.Add($"key {slot.Number} stays, and {old.Source} may still open it: the program failed when "
+                _waysLeft.Add($"key {slot.Number} stays, and {old.Source} may still open it: the program failed when "
                     + $"that was tried; unless the key is another program's, 'fastblock image key rm {image} "
                     + $"{slot.Number}'");
             }
@@ -131,9 +131,18 @@ internal sealed class NewImageKey(SecretPlace place, string image, string? note,
         if (old.Kind == ImageSecretKind.Program && old.Source != Secret.Source
             && KeySlots.Opens(old, request.Add, image, check) is true)
         {
-            Warnings.Add($"{old.Source} opens the new key, too: take its rights away at the key server");
+            _waysLeft.Add($"{old.Source} opens the new key, too: take its rights away at the key server");
         }
         return (request, 0);
+    }
+
+    /// <summary>Fails a rotation that was carried out, unless the old secret is known to open nothing. A refusal in
+    /// advance would block every rotation beside the slot of another program.</summary>
+    public void RequireOldKeyEnded()
+    {
+        if (_waysLeft.Count == 0) { return; }
+        throw new OperatorException(ExitCode.Failed,
+            $"image '{image}' has its new key, but {string.Join("; ", _waysLeft)}");
     }
 
     private void RequireReplaceable(ImageSecret old, uint number)

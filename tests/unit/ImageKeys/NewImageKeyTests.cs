@@ -23,7 +23,7 @@ public sealed class NewImageKeyTests : IDisposable
     private readonly DataKey _key = DataKey.Create(KernelSecrets.Instance);
     private readonly ImageKeyRecord _record = new();
     private uint _last;
-    private string _warnings = "";
+    private string _failure = "";
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -120,30 +120,30 @@ public sealed class NewImageKeyTests : IDisposable
         Put("program", "b", "renamed");
         Assert.Equal(0u, Change("program", "c", isRotation: true));
         Assert.Equal([2u, 4u], _record.Slots.Select(slot => slot.Number));
-        Assert.Empty(_warnings);
+        Assert.Empty(_failure);
     }
 
     [Theory]
     [InlineData(1, "")]
-    [InlineData(2, "key 2 stays")]
-    public void A_slot_on_which_the_old_program_fails_once_is_ended_or_named(int failingRun, string warning)
+    [InlineData(2, "but key 2 stays")]
+    public void A_slot_on_which_the_old_program_fails_once_is_ended_or_fails_the_command(int failingRun, string text)
     {
         Script("program", "cat");
         Put("program", "program");
         Script("program", $"echo >>$0.runs; test $(wc -l <$0.runs) -ne {failingRun} && cat");
         Assert.Equal(0u, Change("program", "c", isRotation: true));
-        Assert.Equal(warning, _warnings.Split(',')[0]);
+        Assert.Equal(text, _failure.Split(", ").ElementAtOrDefault(1) ?? "");
         Assert.Equal(failingRun, _record.Slots.Count);
     }
 
     [Fact]
-    public void An_old_program_that_opens_the_new_slot_is_named()
+    public void An_old_program_that_opens_the_new_slot_fails_the_command()
     {
         Script("program", "cat");
         Script("next", "cat");
         Put("program");
         Assert.Equal(0u, Change("program", "next", isRotation: true));
-        Assert.Contains("opens the new key", _warnings, StringComparison.Ordinal);
+        Assert.Contains("opens the new key", _failure, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -215,7 +215,7 @@ public sealed class NewImageKeyTests : IDisposable
             new Log("keys", BootClock.Instance, new StderrLogOutput()));
         NewImageKey key = KeyAt(next);
         (ImageKeyChangeRequest? request, uint had) = key.Plan(keys, _record, _key.Check, isRotation);
-        _warnings = string.Join('\n', key.Warnings);
+        _failure = Record.Exception(key.RequireOldKeyEnded)?.Message ?? "";
         if (request is null) { return had; }
         foreach (uint number in request.Remove)
         {
