@@ -44,6 +44,9 @@ internal sealed class FreezeHooks : IDisposable
         }, hasTerminal: true);
     }
 
+    /// <summary>True if --before was given.</summary>
+    public bool Freezes => _before is not null;
+
     /// <returns>Null without the options.</returns>
     public static FreezeHooks? Of(ParseResult parsed) => (parsed.GetValue(Before) ?? parsed.GetValue(After)) is null
         ? null : new FreezeHooks(parsed.GetValue(Before), parsed.GetValue(After));

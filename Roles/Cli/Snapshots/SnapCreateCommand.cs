@@ -62,6 +62,7 @@ internal static class SnapCreateCommand
                 $"{what} was not taken");
             if (trial.SnapshotListResult is { Existed: true } found)
             {
+                if (hooks.Freezes) { throw NotKnownAsFrozen(what, notThawed: null); }
                 Print(found);
                 return;
             }
@@ -70,6 +71,7 @@ internal static class SnapCreateCommand
             await FreezeHooks.AroundAsync(hooks, session.Cluster, () => session.Cluster.Snapshots.CreateAsync(request));
         ClusterSession.Require(reply, reply.Status is ControlStatus.StatusTimeout
             ? $"it is unknown whether {what} was taken" : $"{what} was not taken");
+        if (reply.SnapshotListResult.Existed && hooks is { Freezes: true }) { throw NotKnownAsFrozen(what, notThawed); }
         Print(reply.SnapshotListResult);
         if (notThawed is not null) { throw new OperatorException(ExitCode.Failed, $"{what} exists, but {notThawed}"); }
 
@@ -80,4 +82,11 @@ internal static class SnapCreateCommand
             if (request.IfMissing) { json.WriteBoolean("existed", result.Existed); }
         }, $"{what} {(result.Existed ? "exists already" : "taken")}");
     }
+
+    /// <summary>Returns the answer of --if-missing to a snapshot that this command has not taken itself. An attempt
+    /// that timed out may have taken it after its thaw.</summary>
+    private static OperatorException NotKnownAsFrozen(string what, string? notThawed) =>
+        new(ExitCode.Exists, $"{what} exists already, and may not have been taken between --before and --after: "
+            + "remove it and repeat the command, or use another name" + (notThawed is null ? "" : $"; {notThawed}"))
+        { Reason = ErrorCode.Differs };
 }

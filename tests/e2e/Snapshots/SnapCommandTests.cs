@@ -136,6 +136,11 @@ public sealed class SnapCommandTests : IDisposable
         Assert.Equal("before\nafter\n", File.ReadAllText(trace));
         Create("s", "true").Refused(4, "already");
         Assert.False(File.Exists(trace));
+        _cluster.Cli("snap", "create", "vol/demo@s", "--if-missing", "--before", "true").Refused(4, "remove it");
+        // The hook plays an earlier attempt that arrives late.
+        string late = $"{Binary.Path} snap create vol/demo@late --config {_cluster.Root}/fastblock.toml";
+        _cluster.Cli("snap", "create", "vol/demo@late", "--if-missing", "--before", $"{late} >/dev/null 2>&1")
+            .Refused(4, "remove it");
         Create("t", "exit 3").Refused(1, "--before ended with exit code 3");
         Assert.Equal("before\nafter\n", File.ReadAllText(trace));
         _ = Assert.ThrowsAny<Xunit.Sdk.XunitException>(() => Create("t", "kill -TERM $PPID; sleep 2").Ok());
