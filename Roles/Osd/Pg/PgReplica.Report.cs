@@ -43,6 +43,9 @@ internal sealed partial class PgReplica
     /// <summary>Last applied index, and the time since which writes have waited behind it.</summary>
     private (LogIndex Applied, long Since) _progress;
 
+    /// <summary>Depth of the newest split whose end was reported.</summary>
+    private int _reportedDepth;
+
     /// <summary>Index of the newest configuration that was reported urgently.</summary>
     private ulong _hastened;
 
@@ -89,6 +92,9 @@ internal sealed partial class PgReplica
         always |= Aside.Reason is PgAside.Restored && record is not null
             && (record.Incarnation > Group.Config.Incarnation || !record.IsReported(self));
         always |= FollowsStranger || Confirms;
+        // A split gives bytes away. With the old figure the monitors would count them twice, and see no room.
+        always |= Splits.Depth != _reportedDepth;
+        if (!Splits.IsForking) { _reportedDepth = Splits.Depth; }
         (PgAside, ulong) aside = Aside.Reason is PgAside.None ? default : (Aside.Reason, lostAt);
         if (!always && now == _reported && health == _reportedHealth && aside == _reportedAside) { return null; }
         _reportedAside = aside;
