@@ -32,6 +32,9 @@ internal sealed class OsdHeartbeat
     /// <summary>Time over which the rates of I/O are taken.</summary>
     private const long LoadNanos = 2 * Units.NanosPerSecond;
 
+    /// <summary>Time for which health tells of a refusal for lack of space.</summary>
+    public const long RefusalToldNanos = 3600 * Units.NanosPerSecond;
+
     private readonly Reactor _reactor;
     private readonly MonClient _mons;
     private readonly OsdOptions _options;
@@ -269,6 +272,7 @@ internal sealed class OsdHeartbeat
         if (beat.ShardRecords.Count < _latest.Length) { beat.ShardRecords.Clear(); }
         DeviceRoom room = _latest[0]?.Room ?? default;
         (beat.RoomSource, beat.RoomWantedBytes, beat.RoomFreeBytes) = (room.Source, room.WantedBytes, room.FreeBytes);
+        AddRefusal(beat);
         AddPeers(beat);
         Witness?.AddTo(beat, _latest);
         _options.ListWithoutRdma?.Invoke(beat.WithoutRdma);
@@ -342,6 +346,15 @@ internal sealed class OsdHeartbeat
         }
         all.LargePacketsLost.AddRange(losing);
         return all.CalculateSize() == 0 ? null : all;
+    }
+
+    /// <summary>Adds the age of the last refusal for lack of space. Every beat repeats it, so it outlasts a lost beat,
+    /// an election, and a time without monitors.</summary>
+    private void AddRefusal(OsdHeartbeatRequest beat)
+    {
+        if (_latest.Max(static report => report?.RefusedForRoomAtNanos) is not { } refusedAt) { return; }
+        long age = Math.Max(0, _reactor.NowNanos - refusedAt); // another core may have read the clock later
+        if (age < RefusalToldNanos) { beat.RefusedSecondsAgo = (uint)(age / Units.NanosPerSecond); }
     }
 
     /// <summary>Adds the state of peers. A peer counts as reached if it answers any of the shards.</summary>

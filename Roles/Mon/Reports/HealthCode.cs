@@ -262,6 +262,12 @@ internal sealed class HealthCode
     public static readonly HealthCode OsdNearFull = new("OSD_NEARFULL", HealthLevel.HealthWarn,
         "{0} OSD[|s] [is|are] nearly full", "add OSDs, or " + MakeRoom);
 
+    // For information: the shortage may be over, and has a code of its own while it lasts.
+    public static readonly HealthCode WritesRefused = new("WRITES_REFUSED", HealthLevel.HealthOk,
+        "{0} OSD[|s] [has|have] refused requests for lack of space within the last hour",
+        "the full OSD may be another replica of the PG, and 'fastblock events' names it; if it names none, see "
+            + "OSD_RECORDS; check the guests that have got ENOSPC, and see " + RoomPage);
+
     public static readonly HealthCode OsdRecords = new("OSD_RECORDS", HealthLevel.HealthWarn,
         "{0} OSD[|s] [is|are] short of room for the records of images and objects",
         "remove images and empty the trash, add OSDs, or replace these with larger ones; every image costs each PG "

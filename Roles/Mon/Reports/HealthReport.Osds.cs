@@ -68,12 +68,20 @@ internal sealed partial class HealthReport
     {
         List<string> near = [];
         List<string> full = [];
+        List<string> refusing = [];
         List<string> spare = [];
         SortedSet<uint> unheard = [];
         SharedRoom shared = SharedRoom.OfLiving(facts);
         foreach (OsdInfo info in Map.Osds)
         {
-            if (!info.Up || !facts.TryGetReport(info.Id, out OsdReport? osd) || osd!.SizeBytes <= 0) { continue; }
+            if (!info.Up) { continue; }
+            if (!facts.TryGetReport(info.Id, out OsdReport? osd) || osd!.SizeBytes <= 0)
+            {
+                // The mark in the map refuses writes, although a new leading monitor has no figures yet.
+                if (info.Full) { full.Add($"osd.{info.Id.Value}: is marked as full, and has not reported since"); }
+                continue;
+            }
+            if (osd.RefusedSecondsAgo is { } age) { refusing.Add($"osd.{info.Id.Value}: last {age} s ago"); }
             if (osd.SpareBytes > 0) { spare.Add($"osd.{osd.Id.Value}: {osd.SpareBytes / Units.MiB} MiB are unused"); }
             unheard.UnionWith(osd.FullPeers);
             long percent = osd.UsedPercent;
@@ -104,6 +112,7 @@ internal sealed partial class HealthReport
         }
         AddItem(result, HealthCode.OsdFull, full);
         AddItem(result, HealthCode.OsdNearFull, near);
+        AddItem(result, HealthCode.WritesRefused, refusing);
         AddItem(result, HealthCode.OsdCouldGrow, spare);
         AddItem(result, HealthCode.RecoveryNoRoom, await _room.WaitingAsync());
         AddItem(result, HealthCode.NoRoomForLoss, await _room.LossesAsync(nowNanos));

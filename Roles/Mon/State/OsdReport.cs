@@ -120,6 +120,9 @@ internal sealed class OsdReport
     /// <summary>True if the OSD itself reports that it takes no new data.</summary>
     public bool HasNoRoom { get; set; }
 
+    /// <summary>Age of the OSD's last refusal for lack of space; null = there was none lately.</summary>
+    public uint? RefusedSecondsAgo { get; set; }
+
     /// <summary>Time until which the OSD counts as full, even if it reports room again.</summary>
     public long NoRoomUntilNanos { get; set; }
 

@@ -113,6 +113,7 @@ internal sealed class OsdReports
         report.SpareBytes = request.SpareBytes;
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
+        report.RefusedSecondsAgo = request.HasRefusedSecondsAgo ? request.RefusedSecondsAgo : null;
         report.FullPeers = [.. request.FullPeers.Take(ClusterLimits.MaxOsds)];
         report.HasOpenMetrics = request.OpenMetrics;
         report.Metrics = request.Metrics is { Address.Length: <= ClusterLimits.MaxTextChars } told

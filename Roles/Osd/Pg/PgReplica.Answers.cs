@@ -21,6 +21,7 @@ internal sealed partial class PgReplica
     {
         DataReply reply = ReplyTo(tag, status);
         reply.Times = times;
+        if (status == DataStatus.NoSpace) { Admission.OnClientRefused(); }
         if (status == DataStatus.StaleOwner) { reply.OwnerGeneration = _sessions.Find(image)?.OwnerGeneration ?? 0; }
         if (status == DataStatus.NotLeader && Group is not null)
         {

@@ -244,6 +244,9 @@ internal abstract class PgShard
 
     public abstract void OnForked(PgReplica parent, PgId child, long tookNanos);
 
+    /// <summary>Time at which a client last got NoSpace for another reason than a quota; null = never.</summary>
+    public long? RefusedForRoomAtNanos { get; set; }
+
     private long _hasMonitorsUntil = long.MinValue;
 
     /// <summary>Notes that the monitors have taken a heartbeat; from any thread.</summary>

@@ -121,6 +121,8 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
         {
             // Without monitors, small changes that fit must not keep a large one waiting for ever.
             if (_unmarked.IsOn && shard.HasMonitors(shard.Reactor.NowNanos)) { _unmarked.End(); }
+            // Otherwise short shortages would add up, and an overwrite would fail without any wait.
+            _overwrites.End();
             return DataStatus.Ok;
         }
         DataStatus status = Answer(NeedOf(header), Facts.None);
@@ -155,6 +157,13 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
         if (!hasClient) { return DataStatus.NoSpace; }
         shard.Space.OnRefused();
         return Answer(Need.Relief, Facts.NoRelief);
+    }
+
+    /// <summary>Notes for health that a client has got NoSpace, whichever rule has decided it. A quota has its own
+    /// warning, which begins long before the limit.</summary>
+    public void OnClientRefused()
+    {
+        if (!IsOverQuota) { shard.RefusedForRoomAtNanos = shard.Reactor.NowNanos; }
     }
 
     private DataStatus Answer(Need need, Facts known)

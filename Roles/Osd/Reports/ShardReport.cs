@@ -19,6 +19,9 @@ internal sealed record ShardReport(
     /// <summary>True if the shard takes no new data.</summary>
     public bool HasNoRoom { get; init; }
 
+    /// <summary>Time at which the shard last refused a client for lack of space; null = never.</summary>
+    public long? RefusedForRoomAtNanos { get; init; }
+
     /// <summary>True if the shard has the format that writes small writes once.</summary>
     public bool WritesOnce { get; init; }
 

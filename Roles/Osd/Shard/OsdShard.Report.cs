@@ -131,6 +131,7 @@ internal sealed partial class OsdShard
             Corruptions + Counters.ReadErrors)
         {
             HasNoRoom = hasNoRoom,
+            RefusedForRoomAtNanos = RefusedForRoomAtNanos,
             WritesOnce = Objects.WritesOnce,
             KeepsSums = Format.KeepsSums,
             Records = LastRecords = RecordMeter.Measure(this, Replicas.Values, hasNoRoom),

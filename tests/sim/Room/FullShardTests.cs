@@ -66,6 +66,25 @@ public sealed class FullShardTests
         Assert.True(world.Reports[^1].HasNoRoom);
     }
 
+    [Fact]
+    public void Short_shortages_do_not_add_up_to_a_refusal()
+    {
+        using OneShard world = new(37);
+        OneClient client = new(world);
+        ulong sequence = 1;
+        DataStatus Overwrite() => Run(world, client, sequence++, (s, n) => client.WriteBlocks(s, n, 1));
+        Assert.Equal(DataStatus.Ok, Overwrite());
+        PgId other = new(new PoolId(2), 0);
+        for (long begun = world.Sim.Now; world.Sim.Now - begun < 2 * RoomSpell.PatienceNanos;)
+        {
+            world.Do(shard => PromiseUntil(shard, image: 9, () => shard.Objects.IsOverbooked, other));
+            Assert.Equal(DataStatus.Again, Overwrite());
+            world.Do(shard => shard.Objects.ReleaseAll(other));
+            Assert.Equal(DataStatus.Ok, Overwrite());
+            world.Sim.RunFor(2 * Units.NanosPerSecond);
+        }
+    }
+
     /// <summary>The file has two shards, and its file system has room for half of this one's holes.</summary>
     [Fact]
     public void A_shard_counts_on_no_more_than_the_file_system_has_and_needed_entries_may_take_that()
@@ -144,11 +163,11 @@ public sealed class FullShardTests
         return client;
     }
 
-    private static void PromiseUntil(OsdShard shard, ulong image, Func<bool> isEnough)
+    private static void PromiseUntil(OsdShard shard, ulong image, Func<bool> isEnough, PgId? pg = null)
     {
         for (uint index = 0; !isEnough(); index++)
         {
-            shard.Objects.Reserve(OneShard.Pg, new ObjectId(new ImageId(image), index), 0, 1);
+            shard.Objects.Reserve(pg ?? OneShard.Pg, new ObjectId(new ImageId(image), index), 0, 1);
         }
     }
 

@@ -165,6 +165,16 @@ public sealed class MonFullTests
         Assert.True(mon.Map.TryGetOsd(new OsdId(1), out OsdInfo? osd) && !osd.Full);
     }
 
+    [Fact]
+    public void A_new_leader_shows_the_mark_that_refuses_writes_before_it_has_figures()
+    {
+        MonFixture mon = new MonFixture().WithOsds(3);
+        Fill(mon, 1, isFull: true);
+        mon.Tick();
+        mon.Facts.Reset(mon.Now);
+        Assert.True(mon.HasHealth("OSD_FULL"));
+    }
+
     private static (bool Full, bool NearFull) Use(MonFixture mon, int percent)
     {
         OsdHeartbeatRequest beat = mon.HeartbeatOf(1);
