@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
@@ -16,7 +17,7 @@ namespace Fastblock.Roles.Cli.Backups;
 internal sealed record FoundSeries(SeriesHead Head)
 {
     private const int AtOnce = 16;
-    private const string Unlisted = "a newer backup is unfinished, or its catalog is lost";
+    public const string Unlisted = "a newer backup is unfinished, or its catalog is lost";
 
     /// <summary>True if a manifest is newer than the catalog.</summary>
     public bool HasUnlisted { get; private init; }
@@ -81,6 +82,19 @@ internal sealed record FoundSeries(SeriesHead Head)
         if (files.Sorted(file => file.Turn > turn).Count == 0) { return new(head); }
         head = await head.CheckForLossAsync(repo);
         return head.Damage is null ? new(head) { HasUnlisted = true } : new(await head.SalvageAsync(repo));
+    }
+
+    /// <summary>Reads a series, and gives a backup that is just ending the time to write its catalog.</summary>
+    /// <returns>Null if it is wholly removed.</returns>
+    public static async ReactorTask<FoundSeries?> ReadSettledAsync(Repository repo, SeriesFolder folder)
+    {
+        FoundSeries? series = await ReadAsync(repo, folder);
+        for (int look = 1; series is { HasUnlisted: true } && look < BackupChooser.CatalogLooks; look++)
+        {
+            await repo.Reactor.Delay(Units.NanosPerSecond);
+            series = await ReadAsync(repo, folder);
+        }
+        return series;
     }
 
     public static string StateOf(CatalogEntry entry) =>

@@ -50,7 +50,7 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
             foreach ((SeriesFolder folder, bool isIndexed) in folders)
             {
                 // Backups of the first listing may have expired by now.
-                if (await FoundSeries.ReadAsync(repo, folder) is not { } series) { continue; }
+                if (await FoundSeries.ReadSettledAsync(repo, folder) is not { } series) { continue; }
                 await CheckAsync(series with { IsIndexed = isIndexed });
             }
         }
@@ -69,7 +69,6 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
     private async ReactorTask CheckAsync(FoundSeries series)
     {
         List<CatalogEntry> entries = series.Head.Listed;
-        if (series.HasUnlisted) { Notice.Tell(series.Doubt); }
         bool wasSound = !series.HasUnlisted && series.Damage is null && entries.TrueForAll(CatalogEntries.IsSound);
         BackupPin pin = new(repo, series.Head.Folder, entries,
             _ => TellOnce("backups cannot be pinned, so one that expires meanwhile will seem damaged"));
@@ -91,6 +90,7 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
     private static IEnumerable<Fault> FaultsOf(FoundSeries series, BackupVerifier verifier)
     {
         if (series.Damage is { } damage) { yield return new(series.Id, series.Name, "", damage); }
+        if (series.HasUnlisted) { yield return new(series.Id, series.Name, "", FoundSeries.Unlisted); }
         foreach (CatalogEntry entry in series.Head.Listed)
         {
             if (entry.Differs)

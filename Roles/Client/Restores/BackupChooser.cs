@@ -23,7 +23,7 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
     private const int MaxNamed = 20;
 
     /// <summary>Looks, a second apart, for the catalog of a backup that may be just ending.</summary>
-    private const int CatalogLooks = 10;
+    public const int CatalogLooks = 10;
 
     private readonly string _name = spec.Live.ToString();
 
@@ -103,6 +103,11 @@ internal sealed class BackupChooser(Repository repo, ImageSpec spec, ulong? seri
             }
             await repo.Reactor.Delay(Units.NanosPerSecond);
             head = await OwnerOfNameAsync(await CheckedHeadsAsync());
+        }
+        if (head.Listed[^1] is { Differs: true } wrong)
+        {
+            throw new OperatorException(ExitCode.Failed, $"the latest backup of '{_name}' may differ from its "
+                + $"snapshot, as a verification found: name an earlier one, or {wrong.Name} to use it anyway");
         }
         if (head.Catalog.Backups[^1] is { HiddenMs: > 0 } removed)
         {

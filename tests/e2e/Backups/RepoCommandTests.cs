@@ -65,6 +65,9 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         Same(rig, "b2", "b", "--plain --image-key old.key");
         rig.Run("rm b/series/*/catalog-*; cp catalogs/* b/series/*/");
         Assert.Matches("its catalog is lost", rig.Run("fastblock backup ls --repo b"));
+        CommandResult verified = rig.Try("fastblock backup verify --repo b.repo");
+        Assert.Equal(1, verified.Code);
+        Assert.Matches("its catalog is lost", verified.Output);
     }
 
     [Fact]

@@ -63,6 +63,19 @@ public sealed class BackupChooserTests
     }
 
     [Fact]
+    public void A_backup_that_differs_from_its_snapshot_is_used_only_by_its_name()
+    {
+        Add(1, "a");
+        (_, string catalog) = Add(1, "a");
+        SeriesHead head = _bench.Run(SeriesHead.ReadAsync(_bench.Repo, _bench.Folder with { Id = 1 }));
+        head.Catalog.Backups[^1].Differs = true;
+        _bench.Store.Files.Remove(catalog);
+        _bench.Run(_bench.Repo.WriteAsync(catalog, head.Catalog));
+        Refused("vol/a", ExitCode.Failed, "or 19700101-000002 to use it anyway");
+        Assert.Equal($"vol/a{At}2", $"{Choose($"vol/a{At}2")}");
+    }
+
+    [Fact]
     public void Latest_is_never_an_older_backup()
     {
         Add(1, "a");
