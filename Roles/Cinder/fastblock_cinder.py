@@ -393,15 +393,15 @@ class FastblockDriver(driver.VolumeDriver):
                         self._note_kept(volume, self._host_id(nqn), True)
                 name, nsid = self._add_or_move_on(volume, name, connector, read_only)
             subsystem = self._list_private(name, nqn)["subsystems"][0]
-            uuids = {one["nsid"]: one["uuid"] for one in subsystem["volumes"]}
-            if nsid not in uuids:
+            offered = {one["nsid"]: one for one in subsystem["volumes"]}
+            if nsid not in offered:
                 raise FastblockError(f"{image} was detached while it was being attached")
             self._note_kept(volume, self._host_id(nqn), False)  # this connection may have no record
-        return {
-            "driver_volume_type": "nvmeof",
-            "data": {"target_nqn": subsystem["nqn"], "host_nqn": nqn, "vol_uuid": uuids[nsid], "portals": portals,
-                     "volume_id": volume.id, "discard": True},
-        }
+        data = {"target_nqn": subsystem["nqn"], "host_nqn": nqn, "vol_uuid": offered[nsid]["uuid"], "portals": portals,
+                "volume_id": volume.id, "discard": True}
+        if offered[nsid]["block_bytes"] == 4096:  # QEMU shows the guest 512 bytes, unless Nova tells it otherwise
+            data.update(logical_block_size="4096", physical_block_size="4096")
+        return {"driver_volume_type": "nvmeof", "data": data}
 
     def terminate_connection(self, volume: objects.Volume, connector: Mapping[str, Any] | None, **kwargs: Any) -> None:
         if not connector:

@@ -370,6 +370,11 @@ sub settle_order ($storeid, $spec, $volname, $own) {
 # Returns the option of 'map' for a guest's disk. Dies if a write here would take the disk from another guest.
 sub way_to_write ($storeid, $spec, $volname) {
     my $image = info($storeid, $spec);
+    # QEMU would show the guest 512 bytes, and so no partitions. A plug-in cannot set the options of a guest's disk.
+    if (($image->{sector_bytes} // 512) == 4096 && ($image->{labels}{'guest.sector-size'} // '') ne '4096') {
+        die "fastblock: $spec has sectors of 4096 bytes: give the guest's disk logical_block_size=4096 and "
+            . "physical_block_size=4096, then run 'fastblock image label $spec guest.sector-size=4096'\n";
+    }
     if ($image->{max_writers} > 1) {
         my @writing = grep { $_->{mode} ne 'read-only' } $image->{attachments}->@*;
         return '--shared' if @writing < $image->{max_writers} && !any { $_->{mode} ne 'shared' } @writing;

@@ -329,6 +329,15 @@ class Hosts(unittest.TestCase):
         driver.initialize_connection(volume, new_host())
         self.assertEqual(10, len(service.cli("subsystem", "ls")["subsystems"]))
 
+    def test_nova_hears_of_large_sectors(self) -> None:
+        usual, large, host = service.create(), service.create(), new_host()
+        service.cli("image", "rm", image(large))
+        service.cli("image", "create", image(large), "--size", "1G", "--sector-size", "4096")
+        for volume, size in (usual, None), (large, "4096"):
+            data = service.driver.initialize_connection(volume, host)["data"]
+            self.assertEqual((size, size), (data.get("logical_block_size"), data.get("physical_block_size")))
+            service.driver.terminate_connection(volume, None)
+
     def test_a_transfer_ends_connections_without_a_record(self) -> None:
         volume, host = service.create(), new_host()
         service.manager.initialize_connection(service.context, volume, host)

@@ -267,6 +267,17 @@ sub two_starts () {
     return pve(vdisk_free => $volid);
 }
 
+sub large_sectors () {
+    my ($volid, $spec) = ('fb:vm-139-disk-7', 'vol/vm-139-disk-7');
+    admin('image', 'create', $spec, '--size', '1M', '--sector-size', '4096');
+    refuses(qr/logical_block_size=4096/, activate_volumes => [$volid]);
+    admin('image', 'label', $spec, 'guest.sector-size=4096');
+    pve(activate_volumes => [$volid]);
+    ok(is_mapped($volid), 'the label admits it');
+    pve(deactivate_volumes => [$volid]);
+    return pve(vdisk_free => $volid);
+}
+
 package PVE::API2::Qemu {
     sub source_of_live_import ($config, $volid) { return scalar PVE::Storage::path($config, $volid) }
 }
@@ -400,7 +411,7 @@ sub without_cluster () {
 Rig::leave_dead_writer('vol/dead.vm-140-disk-0');    # its time runs out during the other tests
 for my $test (
     qw(storage names_and_sizes snapshots two_nodes left_devices two_guests other_writers two_starts),
-    qw(copies templates kills streams)
+    qw(copies templates kills streams large_sectors)
 ) {
     subtest $test => sub { on(a => main->can($test)) };
 }
