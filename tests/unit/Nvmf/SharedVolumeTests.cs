@@ -124,6 +124,20 @@ public sealed class SharedVolumeTests
         Assert.Equal((0, Conflict), (_old.Finish(Write(_old, 1)).Status, _new.Finish(Write(_new, 1)).Status));
     }
 
+    /// <summary>A known issue: another gateway may have granted the reservation before the first read.</summary>
+    [Fact]
+    public void An_excluded_host_reads_until_its_gateway_learns_of_the_reservation()
+    {
+        _ = _new.Run(NvmeCommand.Read(1, 1, 1)).Ok();
+        _bench.Gateway.SetReservation(new ReservationInfo
+        {
+            Image = new ImageId(1),
+            Kind = ReservationKind.ExclusiveAccess,
+            Holder = HostName.Number(1).Id,
+        });
+        Assert.Equal(Conflict, _new.Run(NvmeCommand.Read(1, 1, 1)).Status);
+    }
+
     private static HostIo Write(HostQueue queue, byte sector) =>
         queue.Submit(NvmeCommand.Write(1, sector, 1), [.. Enumerable.Repeat((byte)1, 512)]);
 
