@@ -231,21 +231,22 @@ internal static class SubsystemCommand
         {
             string subsystem = parsed.GetRequiredValue(name);
             ImageSpec image = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(spec));
-            bool isLarge = VolumeAddition.IsLarge(parsed.GetValue(blockSize));
+            bool? isLarge = parsed.GetValue(blockSize) is { } size ? VolumeAddition.IsLarge(size) : null;
             return ClusterSession.Run(parsed, session => AddAsync(session, subsystem, image, parsed.GetValue(nsid),
                 isLarge, parsed.GetValue(shared), parsed.GetValue(readOnly)));
         });
     }
 
     private static async ReactorTask<ExitCode> AddAsync(ClusterSession session, string name, ImageSpec spec, uint nsid,
-        bool hasLargeBlocks, bool isShared, bool isReadOnly)
+        bool? hasLargeBlocks, bool isShared, bool isReadOnly)
     {
         ClusterMap map = await session.MapAsync();
         _ = Find(session, map, name, $"--manage {spec.Pool}");
         (_, ImageInfo image) = ImageShowCommands.Find(session, map, spec.Live, "--manage");
         ulong snapshot = spec.Snapshot is null ? 0 : (await session.Snapshots.RequireListAsync(
             new SnapshotListRequest { Image = image.Id.Value, Name = spec.Snapshot }))[0].Record.Id;
-        ControlRequest request = VolumeAddition.RequestOf(name, spec, nsid, hasLargeBlocks);
+        ControlRequest request = VolumeAddition.RequestOf(name, spec, nsid, hasLargeBlocks is true);
+        request.NamespaceAdd.SmallBlocks = hasLargeBlocks is false;
         request.NamespaceAdd.Shared = isShared;
         if (isReadOnly && nsid <= ClusterLimits.MaxNamespaces)
         {
@@ -254,7 +255,7 @@ internal static class SubsystemCommand
         ControlReply reply = await session.Calls.TryAsync(request);
         ClusterSession.Require(VolumeAddition.Explain(request, reply), $"'{spec}' was not added");
         NamespaceInfo added = new(reply.SubsystemResult.Nsid, image.Id, snapshot,
-            HasLargeBlocks: hasLargeBlocks || image.HasLargeSectors);
+            HasLargeBlocks: hasLargeBlocks is true || image.HasLargeSectors);
         string link = VolumeIds.LinkOf(VolumeIds.UuidOf(map.Cluster!.Uuid, image.Id, added.Variant));
         List<string> lines =
         [

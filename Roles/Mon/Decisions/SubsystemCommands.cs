@@ -135,6 +135,12 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
                 + "the limit: make another subsystem");
         }
         VolumeNumbers numbers = NumbersOf(subsystem);
+        bool isSizeAssumed = !added.HasLargeBlocks && !request.SmallBlocks;
+        if (isSizeAssumed && numbers.HasHadAnywhere(added with { HasLargeBlocks = true }))
+        {
+            return WrongState($"it has had blocks of 4096 bytes in subsystem {NameOf(subsystem.Nqn)}, on which its "
+                + "partition table may depend: give --block-size 4096, or 512");
+        }
         if (added.Nsid > 0 && !numbers.MayHave(added))
         {
             return NumberUsed($"number {added.Nsid} of subsystem {NameOf(subsystem.Nqn)} has stood for another image "

@@ -49,6 +49,16 @@ internal sealed class VolumeNumbers(MonStore store, SubsystemInfo subsystem, Poo
     public bool HasHad(NamespaceInfo volume) =>
         _retired.IsLast(subsystem.Nqn, volume) || _offers.IsLast(subsystem.Nqn, volume);
 
+    /// <summary>True if the tables name this volume for any number.</summary>
+    public bool HasHadAnywhere(NamespaceInfo volume)
+    {
+        for (uint nsid = 1; nsid <= ClusterLimits.MaxNamespaces; nsid++)
+        {
+            if (HasHad(volume with { Nsid = nsid })) { return true; }
+        }
+        return false;
+    }
+
     /// <summary>Returns the used numbers for the record, with one more. A record that has none yet takes them from its
     /// volumes and from the tables: it is new, or 0.4.0 has written it.</summary>
     public NsidSet UsedWith(uint added)

@@ -98,12 +98,14 @@ internal sealed class NvmfRpc : IRpcMethods
         RpcParameters one = given.Group("namespace");
         ImageSpec image = ImageSpec.ParseImageOrSnapshot(one.RequiredText("bdev_name"));
         long nsid = one.Number("nsid") ?? 0;
-        bool isLarge = one.Number("block_size") is { } bytes && VolumeAddition.IsLarge(bytes, $"'block_size' {bytes}");
+        long? blockBytes = one.Number("block_size");
+        bool isLarge = blockBytes is { } bytes && VolumeAddition.IsLarge(bytes, $"'block_size' {bytes}");
         one.End(); // identifiers are given by the cluster
         given.Ignore("tgt_name");
         given.End();
-        ControlReply reply = await RequestAsync(VolumeAddition.RequestOf(nqn, image, NsidOf(nsid), isLarge),
-            $"image '{image}' was not added");
+        ControlRequest request = VolumeAddition.RequestOf(nqn, image, NsidOf(nsid), isLarge);
+        request.NamespaceAdd.SmallBlocks = blockBytes is not null && !isLarge;
+        ControlReply reply = await RequestAsync(request, $"image '{image}' was not added");
         return json => json.WriteNumberValue(reply.SubsystemResult?.Nsid ?? 0);
     }
 

@@ -154,6 +154,21 @@ public sealed class MonSubsystemTests
     }
 
     [Fact]
+    public void An_image_that_has_had_large_blocks_gets_small_ones_only_on_request()
+    {
+        _ = _mon.CreateImage("x");
+        _ = Create();
+        ImageSpec image = ImageSpec.Parse("vol/x");
+        _ = _mon.Do(VolumeAddition.RequestOf("db", image, 0, hasLargeBlocks: true));
+        _ = Take("x");
+        Refused(Add("x"), ControlStatus.StatusWrongState, "--block-size 4096");
+        ControlRequest small = VolumeAddition.RequestOf("db", image, 0, hasLargeBlocks: false);
+        small.NamespaceAdd.SmallBlocks = true;
+        _ = _mon.Do(small);
+        Assert.Equal(512, Db.Namespaces.Single().BlockBytes);
+    }
+
+    [Fact]
     public void The_default_nqn_of_an_image_is_that_of_no_other_volume()
     {
         NamespaceInfo volume = new(1, new(7));
