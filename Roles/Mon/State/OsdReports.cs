@@ -124,6 +124,7 @@ internal sealed class OsdReports
         report.SpareBytes = request.SpareBytes;
         report.Corruptions = request.Corruptions;
         report.HasNoRoom = request.StoreFull;
+        report.RefusedSecondsAgo = request.HasRefusedSecondsAgo ? request.RefusedSecondsAgo : null;
         report.FullPeers = [.. request.FullPeers.Take(ClusterLimits.MaxOsds)];
         report.HasOpenMetrics = request.OpenMetrics;
         report.LacksMargins = request.LacksMargins;
