@@ -55,6 +55,14 @@ public sealed class CancelledWriteTests
         Assert.Equal([(DataOp.Write, 1), (DataOp.Write, 1), (DataOp.Cancel, 1), (DataOp.Cancel, 1)], _seen);
     }
 
+    [Fact]
+    public void A_cancel_that_is_refused_as_invalid_ends_its_write()
+    {
+        ClientBench bench = Bench([FakeCluster.NoAnswer, DataStatus.NoSpace, DataStatus.Invalid]);
+        Assert.Equal(Errno.NoSpace, bench.Write(0, new byte[512]));
+        Assert.Equal([(DataOp.Write, 1), (DataOp.Write, 1), (DataOp.Cancel, 1)], _seen);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -249,10 +249,15 @@ internal sealed partial class PgRequests
                 OnAnswered(op);
                 Finish(op, op.Failure);
                 break;
+            case DataStatus.Invalid when op.Failure != Errno.None:
+                _router.Options.Log?.Error(
+                    $"{_image.Name}: writes have failed without an answer; their outcome is unknown");
+                OnAnswered(op);
+                Finish(op, op.Failure);
+                break;
             // The previous release does not support a Cancel until the cluster has switched its checksums.
             case DataStatus.NoSpace or DataStatus.Inherited or DataStatus.Io or DataStatus.OutOfRange
-                or DataStatus.NotSupported or DataStatus.Invalid
-                when op.Failure != Errno.None:
+                or DataStatus.NotSupported when op.Failure != Errno.None:
                 if (isNewest) { OnNotNow(op, in reply); }
                 break;
             case DataStatus.Ok:
