@@ -172,9 +172,9 @@ internal sealed class HealthCode
             + "or replace a device that keeps failing: the OSDs' logs tell");
 
     public static readonly HealthCode ChecksumsOld = new("CHECKSUMS_OLD", HealthLevel.HealthWarn,
-        "blocks of older releases are not checked yet for writes that a disk has dropped",
+        "the upgrade of the checksums, or the scrub after it, has made no progress for an hour",
         "upgrade the servers that 'fastblock versions' shows as old; each PG then scrubs by itself, which needs all "
-            + "its replicas; 'fastblock pg ls' shows how far it is, and osd.scrub_mib_per_s sets its speed");
+            + "its replicas; 'fastblock pg ls' shows how far it is");
 
     public static readonly HealthCode ObjectUnrepairable = new("OBJECT_UNREPAIRABLE", HealthLevel.HealthErr,
         "{0} PG[|s] [has|have] blocks without a good copy, or objects whose replicas differ",

@@ -45,7 +45,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         await CheckPgsAsync(result, nowNanos);
         CheckRecovery(result);
         await CheckDamageAsync(result);
-        AddItem(result, HealthCode.ChecksumsOld, await ChecksumUpgrade.ListOverdueAsync(facts, nowNanos));
+        AddItem(result, HealthCode.ChecksumsOld, upkeep.Checksums.ListStalled(nowNanos));
         CheckRecovered(result);
         await CheckSpaceAsync(result, nowNanos);
         AddItem(result, HealthCode.OsdRecords, RecordHealth.OfLogs(facts));

@@ -39,6 +39,8 @@ internal sealed class MonUpkeep(MonFacts facts)
 
     public AutoPgs AutoPgs { get; } = new(facts);
 
+    public ChecksumUpgrade Checksums { get; } = new(facts);
+
     private SingleCopies SingleCopies => field ??= new SingleCopies(facts, Planner.Goals);
 
     /// <summary>Does the leader's own work. Called every tick and after heartbeats.</summary>
@@ -51,7 +53,7 @@ internal sealed class MonUpkeep(MonFacts facts)
         if (changes.IsEmpty) { _forks.Adopt(changes); }
         if (changes.IsEmpty) { ServerFeatures.FollowOsds(facts, changes); }
         if (changes.IsEmpty) { LevelUpkeep.Raise(facts, changes); }
-        if (changes.IsEmpty) { await ChecksumUpgrade.FinishAsync(facts, changes); }
+        if (changes.IsEmpty) { await Checksums.FollowAsync(changes, nowNanos); }
         if (!changes.IsEmpty) { return changes; } // the steps below may write the records of pools, too
         (int inCount, int known) = Osds.Count();
         SortedDictionary<uint, string> unreachable = await Votes.FindUnreachableAsync(nowNanos, known);

@@ -28,7 +28,7 @@ public sealed class ChecksumSwitchTests() : SnapFixture(areOsdsNew: false)
     }
 
     [Fact]
-    public void Health_warns_while_the_switch_or_the_scrub_of_any_PG_is_overdue()
+    public void Health_warns_while_the_switch_or_the_scrub_makes_no_progress()
     {
         Mon.Facts.AllMonsHaveOwnLevel = () => false;
         Upgrade();
@@ -37,6 +37,10 @@ public sealed class ChecksumSwitchTests() : SnapFixture(areOsdsNew: false)
         Assert.True(IsOverdue(checkedPgs: 0));
         Mon.Facts.AllMonsHaveOwnLevel = () => true;
         Assert.False(IsOverdue(checkedPgs: 0));
+        Pass(2 * Hour);
+        Assert.False(IsOverdue(checkedPgs: 6));
+        Pass(2 * Hour);
+        Assert.False(IsOverdue(checkedPgs: 7));
         Pass(2 * Hour);
         Assert.True(IsOverdue(checkedPgs: 7));
         Assert.NotEqual(0, Mon.Map.Cluster!.ScrubDueMillis);
