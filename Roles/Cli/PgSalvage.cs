@@ -65,7 +65,8 @@ internal static class PgSalvage
                 $"{pgs.Count - refused.Count} PGs are salvaged now, not {string.Join("; ", refused)}");
         }
         CommandOutput.PrintObject(session.Json, json => json.WriteNumber("salvaging", pgs.Count),
-            "the salvage has begun with a scrub: 'fastblock pg ls' shows how far it is");
+            "the salvage has begun with a scrub, which needs all replicas: 'fastblock pg ls' shows how far it is; "
+                + "a change of the PG's leader ends it, so repeat the command if OBJECT_UNREPAIRABLE stays");
         return ExitCode.Ok;
     }
 }

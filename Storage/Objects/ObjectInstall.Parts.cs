@@ -71,7 +71,8 @@ internal sealed unsafe partial class ObjectInstall
             if (blocks[i] >= (uint)_store.Onodes.Blocks) { return Errno.Invalid; }
             ReadOnlySpan<byte> contents = buffer.Span(i * Units.BlockBytes, Units.BlockBytes);
             if (BlockSum.Matches(contents, crcs[i], out uint crc)) { continue; }
-            if (!hasLost || (crc != _store.ZeroBlockCrc && !LostBlock.Is(contents))) { return Errno.BadMessage; }
+            bool isStandIn = crc == _store.ZeroBlockCrc || LostBlock.Is(contents) || crcs[i] == CrcPageFormat.Unproven;
+            if (!hasLost || !isStandIn) { return Errno.BadMessage; }
             // A lost block needs no room, only a mark.
             if (crcs[i] == LostMarks.Crc && _store.LostMarks.AreAllowed)
             {

@@ -48,7 +48,7 @@ internal sealed partial class PgWrites
         }
         if (rewrite.IsSalvage)
         {
-            await TakeSalvagedAsync(op, buffer);
+            await TakeSalvagedAsync(op, rewrite.Holders[0], buffer);
             return;
         }
         bool isUnreferenced = rewrite.Holders.Count == 0 && _pg.Images.IsUnreferenced(op.Header.ObjectId);
@@ -83,14 +83,16 @@ internal sealed partial class PgWrites
         }
     }
 
-    /// <summary>Takes the copy of this replica without a checksum, unless the block has been written or repaired.
+    /// <summary>Takes a replica's copy without a checksum, unless the block has been written or repaired there.
     /// </summary>
-    private async ReactorTask TakeSalvagedAsync(WriteOp op, PooledBuffer buffer)
+    private async ReactorTask TakeSalvagedAsync(WriteOp op, OsdId holder, PooledBuffer buffer)
     {
-        if (!await BlockSalvage.TryReadAsync(_shard, _pg.Id, op.Header.ObjectId, op.Header.FirstBlock, buffer))
+        Errno status =
+            await BlockSalvage.ReadFromAsync(_shard, _pg, holder, op.Header.ObjectId, op.Header.FirstBlock, buffer);
+        if (status is not Errno.None)
         {
             buffer.Release();
-            Finish(op, DataStatus.Ok);
+            Finish(op, status is Errno.BadMessage ? DataStatus.Ok : DataStatus.Again);
             return;
         }
         op.Header.Flags = PgOpHeader.FirstBlockInPayload;

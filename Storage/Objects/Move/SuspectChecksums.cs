@@ -92,7 +92,8 @@ internal sealed class SuspectChecksums : IDisposable
             ReadOnlySpan<byte> block = _data.Span(_io[i].First * Units.BlockBytes, Units.BlockBytes);
             bool matches = _io[i].Status is Errno.None && BlockSum.Matches(block, crc);
             if (matches && Sabotage.Is(SabotageKind.DamagedPageTrusted)) { continue; }
-            crc = matches ? CrcPageFormat.Unproven : CrcPageFormat.Unconfirmed;
+            bool isMarked = matches && _store.ChecksumSource?.MayMarkUnproven != false;
+            crc = isMarked ? CrcPageFormat.Unproven : CrcPageFormat.Unconfirmed;
         }
     }
 }

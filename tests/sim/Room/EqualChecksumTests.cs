@@ -66,6 +66,28 @@ public sealed class EqualChecksumTests
         Assert.NotEqual(Errno.None, world.ReadBlock(Target, 0).Status);
     }
 
+    [Fact]
+    public void An_old_block_with_the_plain_CRC_of_a_lost_one_is_kept_for_a_salvage()
+    {
+        using OneShard world = new(36);
+        _ = new OneClient(world);
+        byte[] old = SelfCheckedBlock.Of(1, 0x1234);
+        Transfer(world, version: 1, old, Crc32C.Compute(old), flags: 0);
+        Transfer(world, version: 2, new byte[Units.BlockBytes], Crc32C.Compute(old), StateTransferMessage.Lost);
+        byte[]? kept = null;
+        world.Do(shard => ReadAsync(shard).Forget());
+        world.Require(() => kept is not null, "the block is read");
+        Assert.Equal(old, kept);
+
+        async ReactorTask ReadAsync(OsdShard shard)
+        {
+            PooledBuffer buffer = await shard.Objects.RentAsync(1);
+            bool isKept = await BlockSalvage.TryReadAsync(shard, OneShard.Pg, Target, 0, buffer);
+            kept = isKept ? buffer.Span(0, Units.BlockBytes).ToArray() : [];
+            buffer.Release();
+        }
+    }
+
     /// <summary>The shard has no map that tells it of the switch.</summary>
     [Fact]
     public void A_transfer_stores_the_first_sum_only_when_older_versions_refuse_the_device()

@@ -225,6 +225,25 @@ public sealed class SuspectChecksumTests : IDisposable
         Assert.All(Pg.Osds, osd => Assert.Equal(2, Stored(osd, n: 16)));
     }
 
+    /// <summary>All pages are damaged, and block 0 is bad on the leader.</summary>
+    [Fact]
+    public void A_salvage_takes_the_copy_of_a_follower()
+    {
+        foreach (OsdNode osd in Pg.Osds)
+        {
+            _rig.MoveHome(osd);
+            _rig.Fold(osd);
+        }
+        foreach (OsdNode osd in Pg.Followers) { _rig.FoldStaleChecksum(osd, older: 1, index: 3); }
+        _rig.RotLive(Pg.Leader);
+        Pg.Do(Pg.Leader, shard => RepairTests.InvertSumOfChecksums(shard.Objects, HistoryRig.Target));
+        _rig.Fold(Pg.Leader);
+        Heal();
+        Assert.All(Pg.Osds, osd => Assert.Equal(HistoryRig.Unreadable, Stored(osd)));
+        Salvage();
+        Assert.All(Pg.Osds, osd => Assert.Equal(2, Stored(osd)));
+    }
+
     /// <summary>Does what 'pg recover --damaged' asks of a PG that serves.</summary>
     private void Salvage()
     {

@@ -30,6 +30,10 @@ internal sealed partial class BlockRepair : IChecksumSource
 
     private readonly SortedDictionary<PeerShard, RepairLink> _links = [];
 
+    /// <summary>True also without a map: a start without monitors must not cost the chance of a salvage. At worst the
+    /// previous release then finds a block that does not match its checksum.</summary>
+    public bool MayMarkUnproven => _shard.Map.Cluster is not { HasOwnLevel: false };
+
     /// <summary>Gets a block's contents from another replica.</summary>
     /// <param name="place">Place of the damaged copy.</param>
     /// <param name="crc">Checksum that the block should have, if that is known.</param>

@@ -18,7 +18,7 @@ internal sealed class BlockRewrite(uint crc, IReadOnlyList<OsdId> holders)
     /// <summary>True if the block gets a sum in place of its plain CRC.</summary>
     public bool GivesSum { get; init; }
 
-    /// <summary>True if the contents are the leader's own, which no checksum vouches for.</summary>
+    /// <summary>True if no checksum vouches for the contents of the only holder.</summary>
     public bool IsSalvage { get; init; }
 
     /// <summary>Ok = the block is the same everywhere once the log is applied; anything else = not now.</summary>

@@ -36,6 +36,9 @@ internal readonly record struct RepairMessage
     /// <summary>True if the asker knows the block's checksum, so that an incomplete replica may answer.</summary>
     public bool TakesAnyVersion => Op == RepairOp.Block && Number == 1;
 
+    /// <summary>The <see cref="Number"/> that asks for a block to salvage; see <see cref="BlockSalvage"/>.</summary>
+    public const uint ForSalvage = 2;
+
     public void Write(Span<byte> body)
     {
         WireWriter writer = new(body[..SizeBytes]);

@@ -107,6 +107,16 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
 
     private async ReactorTask AnswerBlockAsync(RepairMessage message, PgReplica pg, PooledBuffer buffer)
     {
+        if (message.Number == RepairMessage.ForSalvage)
+        {
+            if (await BlockSalvage.TryReadAsync(shard, pg.Id, message.Object, message.Block, buffer))
+            {
+                ulong version = shard.Objects.VersionOf(pg.Id, message.Object);
+                Answer(in message, Errno.None, version, BlockSum.Of(buffer.Span(0, Units.BlockBytes)), buffer);
+            }
+            else { Answer(in message, Errno.BadMessage); }
+            return;
+        }
         AwaitedRead read = new(shard.Objects);
         ulong snapshot = message.TakesAnyVersion ? message.Stamp : 0;
         Errno status = await read.RunAsync(pg.Id, message.Object, message.Block, 1, buffer, snapshot: snapshot);

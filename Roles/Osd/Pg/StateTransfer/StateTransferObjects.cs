@@ -7,6 +7,7 @@ using Fastblock.Roles.Osd.Pg.Snapshots;
 using Fastblock.Roles.Osd.Space;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Lost;
+using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg.StateTransfer;
 
@@ -277,7 +278,13 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
             bool isSame = BlockSum.Of(part.Payload.Span(offset, Units.BlockBytes)) == part.Crcs[i];
             if (status == Errno.None && isSame) { continue; }
             Reached.Mark("osd: block without a good copy taken over");
-            LostBlock.Write(part.Payload.Span(offset, Units.BlockBytes));
+            Span<byte> contents = part.Payload.Span(offset, Units.BlockBytes);
+            // It reads as an error, but it is probably the last good copy, which the operator may have salvaged.
+            if (status == Errno.None && BlockSum.Matches(contents, part.Crcs[i]) && shard.Repairs.MayMarkUnproven)
+            {
+                part.Crcs[i] = CrcPageFormat.Unproven;
+            }
+            else { LostBlock.Write(contents); }
             shard.Repairs.AddLostBlock(pg.Id, target, block);
         }
     }
