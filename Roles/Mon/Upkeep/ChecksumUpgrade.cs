@@ -23,8 +23,8 @@ internal sealed class ChecksumUpgrade(MonFacts facts)
     private long _progressNanos;
     private long _nextLookNanos;
 
-    /// <summary>Returns the record of a cluster whose level rises. It needs the scrub even if it has sums: nothing tells
-    /// which release has made it, and the previous one compared neither the blocks of snapshots nor those of busy
+    /// <summary>Returns the record of a cluster whose level rises. It needs the scrub even if it has sums: nothing
+    /// tells which release has made it, and the previous one compared neither the blocks of snapshots nor those of busy
     /// objects.</summary>
     public static ClusterInfo Begin(ClusterInfo cluster, long wallMillis) =>
         cluster.With(ClusterFlag.Sums) with { ScrubDueMillis = Math.Max(1, wallMillis) };
