@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Images.Routing;
 
 namespace Fastblock.Roles.Client.Admin;

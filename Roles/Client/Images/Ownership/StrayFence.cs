@@ -2,7 +2,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
 

@@ -5,12 +5,10 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
-using Fastblock.Roles.Client.Images;
-using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Images.Routing;
 using Fastblock.Roles.Shared.Cluster;
 
-namespace Fastblock.Roles.Client.Admin;
+namespace Fastblock.Roles.Client.Images.Ownership;
 
 /// <summary>Carries out one <see cref="FenceOrder"/> or <see cref="ReadFence"/>. It owns nothing, so it disturbs no
 /// newer owner, and leaves nothing behind when it is killed.</summary>
