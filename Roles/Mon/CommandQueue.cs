@@ -232,7 +232,9 @@ internal sealed class CommandQueue
     private void OnDropped(Proposal proposal)
     {
         if (_proposal == proposal) { _proposal = null; }
-        proposal.Commands.ForEach(Redirect);
+        ControlReply reply = _leadership.Redirect();
+        reply.MayCommit = true;
+        proposal.Commands.ForEach(command => command.Session?.Reply(command.Id, reply));
     }
 
     /// <summary>A transaction on its way; the waiter of its last part.</summary>

@@ -264,7 +264,7 @@ internal sealed partial class MonClient : IControlChannelOwner
     {
         ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection => true,
         // A monitor that passes a command on names the leader if it gets no answer itself.
-        ControlStatus.StatusNotLeader => request.Relay,
+        ControlStatus.StatusNotLeader => request.Relay || reply.MayCommit,
         // The leader goes on taking a snapshot between two attempts.
         ControlStatus.StatusAgain => request.SnapshotCreate is not null || request.SeriesSnapshot is not null,
         _ => false,

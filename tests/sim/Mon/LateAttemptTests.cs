@@ -32,6 +32,25 @@ public sealed class LateAttemptTests
     public void A_forgotten_open_attempt_would_be_noticed() => _ =
         Defect.MustBeNoticed(SabotageKind.OpenAttemptForgotten, "StatusPermission", RunUnknownKey);
 
+    /// <summary>The leader sends its entry, hears no follower, and steps down. The next one commits the entry.
+    /// </summary>
+    [Fact]
+    public void A_command_that_removes_its_own_key_is_not_refused_after_the_leader_has_dropped_it()
+    {
+        using MonWorld world = MonKeysTests.Make(1);
+        (SimSeat, MonClient) asker = MonKeysTests.NewClient(world, "leaving", (ulong)AuthRight.Admin);
+        _ = MonKeysTests.NewKey(world, "staying", (ulong)AuthRight.Admin);
+        Assert.Equal(ControlStatus.StatusNotFound, world.Ask(Removal(), asker: asker).Status);
+        MonNode first = world.Leader!;
+        world.Mons.FindAll(mon => mon != first).ForEach(mon => world.Sim.Network.Cut(mon.Host, first.Host));
+        List<ControlReply> replies = world.Begin(new() { AuthRemove = new() { Name = "leaving" } }, asker: asker);
+        world.Require(() => !first.IsLeader, "it steps down");
+        world.Sim.Network.HealAll();
+        world.Require(() => replies.Count > 0, "the answer");
+        Assert.False(world.Leader!.Server!.Store.Map.Clients.TryGet("leaving", out _));
+        Assert.Equal(ControlStatus.StatusTimeout, replies[0].Status);
+    }
+
     [Fact]
     public void A_client_without_a_map_gets_its_first_ticket_without_a_pause()
     {
