@@ -84,7 +84,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     {
         if (!facts.UsesTicket(request)) { return null; }
         if (_overdue is { } overdue && IsSame(overdue.Request, request) && guard.IsStoreOld) { return null; }
-        if (!facts.Answers.Admits(request.Ticket))
+        if (!facts.Answers.Admits(request.Ticket, key: ""))
         {
             return ControlCodec.Reply(ControlStatus.StatusExpired, RecentAnswers.ExpiredText);
         }

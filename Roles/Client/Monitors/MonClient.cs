@@ -241,8 +241,9 @@ internal sealed partial class MonClient : IControlChannelOwner
                 case ControlStatus.StatusExpired:
                     reached = true;
                     // A client without a ticket gets its first one so. Further ones expire only under overload.
+                    // A ticket ages during the pause, so every second attempt goes at once, with a new one.
                     if (hasExpired) { await PauseAsync(deadline); }
-                    hasExpired = true;
+                    hasExpired = !hasExpired;
                     break;
                 case ControlStatus.StatusOk:
                     return reply;

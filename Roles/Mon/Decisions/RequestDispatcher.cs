@@ -166,7 +166,7 @@ internal sealed class RequestDispatcher
             _facts.Answers.Note(client, request, key, stored, isDone: true);
             return AnswerAgain(stored, request, caller, rights);
         }
-        if (_facts.UsesTicket(request) && !_facts.Answers.Admits(request.Ticket))
+        if (_facts.UsesTicket(request) && !_facts.Answers.Admits(request.Ticket, key))
         {
             return Refuse(ControlStatus.StatusExpired, RecentAnswers.ExpiredText);
         }

@@ -11,7 +11,8 @@ namespace Fastblock.Roles.Mon.State;
 
 /// <summary>The leader's newest answers to commands. TCP may deliver an earlier attempt after the retry was answered,
 /// and that attempt must not take effect (docs/design/monitors.md, "Late attempts").
-/// <para>Invariant: if <see cref="Admits"/> accepts a ticket, each answer given since its issue is still here.</para>
+/// <para>Invariant: if <see cref="Admits"/> accepts a ticket, each answer to that key since its issue is still
+/// here. The key with the most answers loses its oldest first, so no key can void the tickets of others.</para>
 /// </summary>
 internal sealed class RecentAnswers
 {
@@ -21,7 +22,13 @@ internal sealed class RecentAnswers
     private const int MaxBytes = 1024;
 
     private readonly Dictionary<Identity, Kept> _answers = []; // looked up only
-    private readonly Queue<(Identity Command, ulong Number)> _order = new();
+    private readonly Dictionary<string, OfKey> _keys = new(StringComparer.Ordinal); // looked up only
+
+    /// <summary>The keys that have answers; the first one loses the next.</summary>
+    private readonly SortedSet<OfKey> _fullest = new(Comparer<OfKey>.Create(CompareForLoss));
+
+    /// <summary>Sum of the lengths of all keys' queues.</summary>
+    private int _count;
 
     /// <summary>Era of this leadership; 0 until it has begun.</summary>
     private ulong _era;
@@ -37,7 +44,9 @@ internal sealed class RecentAnswers
     public void Reset(ulong era)
     {
         _answers.Clear();
-        _order.Clear();
+        _keys.Clear();
+        _fullest.Clear();
+        _count = 0;
         _era = era;
         _newest = 0;
     }
@@ -45,10 +54,10 @@ internal sealed class RecentAnswers
     public AttemptTicket IssueTicket() => new() { Era = _era, Answers = _newest };
 
     /// <summary>True if an attempt with this ticket cannot belong to a command whose answer is forgotten.</summary>
-    public bool Admits(AttemptTicket ticket)
+    public bool Admits(AttemptTicket ticket, string key)
     {
         if (Sabotage.Is(SabotageKind.ExpiredAttemptRuns)) { return true; }
-        ulong forgotten = _newest - (ulong)_order.Count;
+        ulong forgotten = _keys.GetValueOrDefault(key)?.Forgotten ?? 0;
         return _era != 0 && ticket.Era == _era && ticket.Answers >= forgotten && ticket.Answers <= _newest;
     }
 
@@ -74,10 +83,34 @@ internal sealed class RecentAnswers
         ControlReply kept = Shorten(reply);
         _newest++;
         _answers[command] = new Kept(_newest, kept.ToByteArray(), IsFinal: isDone || kept.Status == reply.Status);
-        _order.Enqueue((command, _newest));
-        if (_order.Count <= MonLimits.RecentAnswers) { return; }
-        (Identity oldest, ulong number) = _order.Dequeue();
+        if (!_keys.TryGetValue(key, out OfKey? own))
+        {
+            own = new OfKey();
+            _keys.Add(key, own);
+        }
+        // Its place in the set depends on its queue.
+        if (own.Order.Count > 0) { _ = _fullest.Remove(own); }
+        own.Order.Enqueue((command, _newest));
+        _ = _fullest.Add(own);
+        _count++;
+        if (_count > MonLimits.RecentAnswers) { ForgetOne(_fullest.Min!); }
+    }
+
+    private void ForgetOne(OfKey loser)
+    {
+        _ = _fullest.Remove(loser);
+        (Identity oldest, ulong number) = loser.Order.Dequeue();
         if (_answers[oldest].Number == number) { _ = _answers.Remove(oldest); }
+        loser.Forgotten = number;
+        if (loser.Order.Count > 0) { _ = _fullest.Add(loser); }
+        _count--;
+    }
+
+    /// <summary>Puts longer queues first, and among equal ones that with the oldest answer.</summary>
+    private static int CompareForLoss(OfKey one, OfKey other)
+    {
+        int byLength = other.Order.Count.CompareTo(one.Order.Count);
+        return byLength != 0 ? byLength : one.Order.Peek().Number.CompareTo(other.Order.Peek().Number);
     }
 
     private static ControlReply Shorten(ControlReply reply)
@@ -92,5 +125,14 @@ internal sealed class RecentAnswers
             return ControlCodec.Reply(ControlStatus.StatusFailed, "the command has succeeded, but its answer is lost");
         }
         return new() { Status = reply.Status, Code = reply.Code, Text = "run the command again for details" };
+    }
+
+    /// <summary>The answers to one key.</summary>
+    private sealed class OfKey
+    {
+        public Queue<(Identity Command, ulong Number)> Order { get; } = new();
+
+        /// <summary>Number of the newest answer that it has lost; 0 = none.</summary>
+        public ulong Forgotten { get; set; }
     }
 }

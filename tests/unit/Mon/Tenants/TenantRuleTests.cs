@@ -154,6 +154,20 @@ public sealed class TenantRuleTests
         _ = Ok(_world.Repeat("taker", take));
     }
 
+    [Fact]
+    public void Refusals_of_one_key_expire_only_its_own_tickets()
+    {
+        _world.Mon.Facts.Answers.Reset(era: 1);
+        AttemptTicket ticket = _world.Mon.Facts.Answers.IssueTicket();
+        ControlRequest late = new() { ImageRemove = new() { Pool = "bob", Name = "late" }, Ticket = ticket };
+        Refused(_world.Ask("bob", late), StatusNotFound, "bob/late");
+        for (int i = 0; i < MonLimits.RecentAnswers; i++) { _ = Remove("alice", "none"); }
+        _ = Ok(Create("bob", "late"));
+        Refused(_world.Repeat("bob", late), StatusNotFound, "bob/late");
+        Assert.Equal(StatusExpired, _world.Ask("alice", late.Clone()).Status);
+        _ = Ok(_world.Ask("bob", late.Clone()));
+    }
+
     private void SetRight(string key, AuthLevel level)
     {
         AuthGrantName grant = new() { Level = level, Pool = "alice" };
