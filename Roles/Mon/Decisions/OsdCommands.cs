@@ -266,6 +266,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         }
         OsdReport report = facts.OsdReports.Of(osd.Id);
         report.HeardNanos = nowNanos;
+        report.BeatNanos = nowNanos;
         report.Epoch = request.Epoch;
         report.Version = ServersSeen.Clean(request.Version);
         (report.WritesOnce, report.KeepsSums) = (request.WritesOnce, request.KeepsSums);

@@ -30,6 +30,9 @@ internal sealed class OsdReport
     /// the OSD has closed a connection since.</summary>
     public long StatsNanos { get; set; } = long.MinValue / 2;
 
+    /// <summary>Time of the last heartbeat, even of one without statistics. No grace period moves it.</summary>
+    public long BeatNanos { get; set; } = long.MinValue / 2;
+
     /// <summary>True if a full heartbeat has arrived since this monitor began to lead and since the OSD
     /// booted.</summary>
     public bool HasStats { get; private set; }

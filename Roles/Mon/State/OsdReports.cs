@@ -33,7 +33,7 @@ internal sealed class OsdReports
     {
         foreach (OsdReport osd in _osds.Values)
         {
-            long heard = osd.IsBack ? osd.BootedNanos : osd.StatsNanos;
+            long heard = Math.Max(osd.BootedNanos, osd.BeatNanos);
             if (nowNanos - heard < withinNanos) { return true; }
         }
         return false;

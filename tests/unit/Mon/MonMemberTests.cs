@@ -110,6 +110,18 @@ public sealed class MonMemberTests
         Assert.Equal(ControlStatus.StatusOk, AddOsd(2));
     }
 
+    [Fact]
+    public void A_new_leader_that_misses_a_member_serves_from_the_first_heartbeat()
+    {
+        _ = _mon.WithOsds(1);
+        _mon.Facts.Reset(_mon.Now);
+        AllAlive(except: 2);
+        Assert.Equal(ControlStatus.StatusAgain, AddOsd(1));
+        OsdHeartbeatRequest beat = new(_mon.HeartbeatOf(0)) { Full = false };
+        Assert.True(_mon.Do(new() { OsdHeartbeat = beat }).OsdHeartbeatResult.WantFull);
+        Assert.Equal(ControlStatus.StatusOk, AddOsd(1));
+    }
+
     private ControlStatus AddOsd(uint id) => _mon.Do(new() { OsdNew = MonFixture.NewOsd(id, $"h{id}") }).Status;
 
     [Fact]
