@@ -33,7 +33,8 @@ internal static class MonAdminCommands
         Argument<uint> id = new("ID") { Description = "Of the monitor, as in 'fastblock mon ls'." };
         Option<bool> force = new("--force")
         {
-            Description = "Even if the other monitors have no majority now. The removal is done once they have one.",
+            Description = "Even if the other monitors have no majority now. The removal is done once they have one. "
+                + "Also needed while a monitor is missing and no OSD reports.",
         };
         ManualCommand remove = new("rm", "Take a monitor out of the cluster; its process ends by itself.",
             "fastblock mon rm 1",

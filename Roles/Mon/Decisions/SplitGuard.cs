@@ -34,7 +34,7 @@ internal sealed class SplitGuard(MonFacts facts)
         }
         return MonVerdict.Refuse(ControlStatus.StatusAgain, $"no OSD reports to these monitors, and mon.{absent.Id} is "
             + $"missing, which may have gone on alone: start one of them, or try --mon {absent.Address}. If that "
-            + $"monitor is lost for good, run 'fastblock mon rm {absent.Id}'");
+            + $"monitor is lost for good, and has never gone on alone, run 'fastblock mon rm {absent.Id} --force'");
     }
 
     private MonVerdict RefuseForGood(MonInfo survivor, long nowNanos)
@@ -56,7 +56,9 @@ internal sealed class SplitGuard(MonFacts facts)
     /// image by its name.</summary>
     private static bool HelpsToRecover(ControlRequest request, ClientInfo? rights) => request switch
     {
-        { ClusterFlags: { Set: 0, Clear: 0, OnlyServers: true } } or { MonRemove: not null } => true,
+        { ClusterFlags: { Set: 0, Clear: 0, OnlyServers: true } } => true,
+        // Afterwards no member is missing, so removed monitors would serve their map.
+        { MonRemove.Force: true } => true,
         { Df: not null } or { PgStats: not null } or { AuthList: not null } or { ConfigList: not null } => true,
         // Running clients must not be taken for dead.
         { ServerReport: not null } or { ImagesRenew: not null } or { ImageRenew: not null } => true,

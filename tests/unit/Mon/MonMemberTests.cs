@@ -102,10 +102,11 @@ public sealed class MonMemberTests
         _mon.Now += _mon.Options.OsdDownAfterNanos;
         _mon.Facts.ExtendGrace(_mon.Now);
         Assert.Equal(ControlStatus.StatusAgain, AddOsd(2));
-        Assert.Contains("'fastblock mon rm 2'", _mon.Do(new() { ClusterFlags = new() }).Text, StringComparison.Ordinal);
+        Assert.Contains("mon rm 2 --force", _mon.Do(new() { ClusterFlags = new() }).Text, StringComparison.Ordinal);
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { ClusterFlags = new() { OnlyServers = true } }).Status);
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { Status = new() }).Status);
-        Assert.Equal(ControlStatus.StatusOk, Remove(2).Status);
+        Assert.Equal(ControlStatus.StatusAgain, Remove(2).Status);
+        Assert.Equal(ControlStatus.StatusOk, Remove(2, force: true).Status);
         AllAlive(except: 2);
         Assert.Equal(ControlStatus.StatusOk, AddOsd(2));
     }
