@@ -203,6 +203,13 @@ internal sealed class ClusterSession
     /// </summary>
     public ReactorTask<ClusterMap> ServersAsync() => CatchUpAsync(LeftNanos, onlyServers: true);
 
+    /// <summary>The same with the records of NVMe over Fabrics, for a command that only checks gateways.</summary>
+    public ReactorTask<ClusterMap> GatewaysAsync()
+    {
+        Mon.Widen();
+        return ServersAsync();
+    }
+
     /// <summary>Adds an image to a narrow map, if it exists.</summary>
     public async ReactorTask WatchAsync(ImageId image, long? timeoutNanos = null)
     {

@@ -23,7 +23,7 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
     public static void RequireNone(ThisHost host, string name)
     {
         if (!host.Servers.Running().Contains(Server.Nvmf)) { return; }
-        ClusterMap map = host.Cluster.Read(session => session.MapAsync());
+        ClusterMap map = host.Cluster.Read(session => session.GatewaysAsync());
         GatewayInfo? gateway = map.Fabrics.TryGetGateway(name, out GatewayInfo? named) ? named
             : map.Fabrics.Gateways.FirstOrDefault(one => one.IsAlive && one.Host == HostName.Full);
         List<string> options =
@@ -47,7 +47,7 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
     public static List<string> OfProcess(ThisHost host, FrontEndLine process, NvmfConfig config)
     {
         if (ImageIn(process.Options) is not null) { return OfImage(process.Options, config, "its command line"); }
-        ClusterMap map = host.Cluster.Read(session => session.MapAsync());
+        ClusterMap map = host.Cluster.Read(session => session.GatewaysAsync());
         NvmeLockouts lockouts = new(map, OwnHostOf(host.Files));
         string? name = process.ValuesOf("--name").LastOrDefault();
         IEnumerable<GatewayInfo> gateways = map.Fabrics.Gateways

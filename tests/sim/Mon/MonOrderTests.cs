@@ -157,6 +157,10 @@ public sealed class MonOrderTests
         admin = world.NewClient("other side", admin.Seat.Transport.Keys, mons: removed);
         RequireNoService("may have gone on alone");
         Assert.False(HealthShowsIt());
+        List<ControlStatus> ofRestart = [];
+        admin.Seat.Do(() => FetchServersAsync().Start());
+        world.Require(() => ofRestart.Count > 0, "the map that 'restart' needs");
+        Assert.Equal(ControlStatus.StatusOk, ofRestart[0]);
 
         world.Sim.Network.HealAll();
         world.Require(() => removed.SelectMany(mon => mon.Lines)
@@ -169,6 +173,9 @@ public sealed class MonOrderTests
         world.Sim.RunFor(30 * Second);
         Assert.False(HealthShowsIt());
         RequireNoService("may have gone on alone");
+
+        async ReactorTask FetchServersAsync() =>
+            ofRestart.Add(await admin.Client.CatchUpAsync(5 * Second, onlyServers: true));
 
         void RequireNoService(string reason)
         {
