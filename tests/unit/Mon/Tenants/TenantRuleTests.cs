@@ -5,6 +5,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Mon.Events;
+using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Osd.Pg.Shares;
 using Fastblock.Roles.Shared.Cluster;
