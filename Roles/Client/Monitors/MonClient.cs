@@ -241,8 +241,9 @@ internal sealed partial class MonClient : IControlChannelOwner
                 case ControlStatus.StatusExpired:
                     reached = true;
                     // A client without a ticket gets its first one so. Further ones expire only under overload.
+                    // A ticket ages during the pause, so every second attempt goes at once, with a new one.
                     if (hasExpired) { await PauseAsync(deadline); }
-                    hasExpired = true;
+                    hasExpired = !hasExpired;
                     break;
                 case ControlStatus.StatusOk:
                     return reply;
@@ -264,7 +265,7 @@ internal sealed partial class MonClient : IControlChannelOwner
     {
         ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection => true,
         // A monitor that passes a command on names the leader if it gets no answer itself.
-        ControlStatus.StatusNotLeader => request.Relay,
+        ControlStatus.StatusNotLeader => request.Relay || reply.MayCommit,
         // The leader goes on taking a snapshot between two attempts.
         ControlStatus.StatusAgain => request.SnapshotCreate is not null || request.SeriesSnapshot is not null,
         _ => false,

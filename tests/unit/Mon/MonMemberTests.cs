@@ -102,12 +102,25 @@ public sealed class MonMemberTests
         _mon.Now += _mon.Options.OsdDownAfterNanos;
         _mon.Facts.ExtendGrace(_mon.Now);
         Assert.Equal(ControlStatus.StatusAgain, AddOsd(2));
-        Assert.Contains("'fastblock mon rm 2'", _mon.Do(new() { ClusterFlags = new() }).Text, StringComparison.Ordinal);
+        Assert.Contains("mon rm 2 --force", _mon.Do(new() { ClusterFlags = new() }).Text, StringComparison.Ordinal);
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { ClusterFlags = new() { OnlyServers = true } }).Status);
         Assert.Equal(ControlStatus.StatusOk, _mon.Do(new() { Status = new() }).Status);
-        Assert.Equal(ControlStatus.StatusOk, Remove(2).Status);
+        Assert.Equal(ControlStatus.StatusAgain, Remove(2).Status);
+        Assert.Equal(ControlStatus.StatusOk, Remove(2, force: true).Status);
         AllAlive(except: 2);
         Assert.Equal(ControlStatus.StatusOk, AddOsd(2));
+    }
+
+    [Fact]
+    public void A_new_leader_that_misses_a_member_serves_from_the_first_heartbeat()
+    {
+        _ = _mon.WithOsds(1);
+        _mon.Facts.Reset(_mon.Now);
+        AllAlive(except: 2);
+        Assert.Equal(ControlStatus.StatusAgain, AddOsd(1));
+        OsdHeartbeatRequest beat = new(_mon.HeartbeatOf(0)) { Full = false };
+        Assert.True(_mon.Do(new() { OsdHeartbeat = beat }).OsdHeartbeatResult.WantFull);
+        Assert.Equal(ControlStatus.StatusOk, AddOsd(1));
     }
 
     private ControlStatus AddOsd(uint id) => _mon.Do(new() { OsdNew = MonFixture.NewOsd(id, $"h{id}") }).Status;
