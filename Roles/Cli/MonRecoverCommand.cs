@@ -25,6 +25,10 @@ internal static class MonRecoverCommand
         {
             Description = "Although most OSDs have not come: those are lost for good.",
         };
+        Option<bool> withoutLast = new("--without-last-changes")
+        {
+            Description = "Although a newer map may exist: its changes are lost.",
+        };
         Option<uint[]> keep = new("--keep-osd")
         {
             Description = "An OSD that you have added since the restore: it stays, with its replicas. May be repeated.",
@@ -42,6 +46,7 @@ internal static class MonRecoverCommand
         recover.Options.Add(check);
         recover.Options.Add(force);
         recover.Options.Add(withoutOsds);
+        recover.Options.Add(withoutLast);
         recover.Options.Add(keep);
         recover.Options.Add(drop);
         return recover.Does(parsed => ClusterSession.Run(parsed, session => RunAsync(session, new MonRecoverRequest
@@ -49,6 +54,7 @@ internal static class MonRecoverCommand
             CheckOnly = parsed.GetValue(check),
             Force = parsed.GetValue(force),
             WithoutOsds = parsed.GetValue(withoutOsds),
+            WithoutLastChanges = parsed.GetValue(withoutLast),
             KeepOsds = { parsed.GetValue(keep) ?? [] },
             DropOsds = { parsed.GetValue(drop) ?? [] },
         })));

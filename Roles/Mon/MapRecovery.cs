@@ -269,10 +269,11 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             return ControlCodec.Reply(ControlStatus.StatusWrongState, doubt);
         }
         List<string> gaps = ListGaps(newest);
-        if (request is { Force: false, WithoutOsds: false } && gaps.Count > 0)
+        if (request is { Force: false, WithoutOsds: false, WithoutLastChanges: false } && gaps.Count > 0)
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState,
-                $"{gaps[0]}. Start all OSDs, and try again; --force continues, should no OSD have a newer map");
+                $"{gaps[0]}. Start all OSDs, and try again; if they are lost, or have no newer map, give "
+                + "--without-last-changes");
         }
         kept.ForEach(newest.Keep);
         MonRecoverResult result = await newest.CompareAsync(_store.Map);

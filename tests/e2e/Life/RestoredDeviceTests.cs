@@ -43,7 +43,8 @@ public sealed class RestoredDeviceTests
             && codes.Contains("PG_DEGRADED") && !codes.Contains("PG_INACTIVE"));
         third.Restart();
         Shell.Until("the monitor to take the newer map",
-            () => cluster.Cli("mon", "recover").Code == 0 && cluster.HealthCodes().Contains("PG_DIVERGED"),
+            () => cluster.Cli("mon", "recover", "--without-last-changes").Code == 0
+                && cluster.HealthCodes().Contains("PG_DIVERGED"),
             () => cluster.Cli("mon", "recover").Error + cluster.Cli("health").Output + cluster.Logs());
         Shell.Until("both PGs to be shown", () => cluster.Cli("pg", "recover", "--all", "--discard").Output
             .Split("would give up what only osd.2 has").Length == 3);

@@ -36,7 +36,7 @@ restore_two_osds() {
 }
 
 recover_monitor() {
-    fastblock mon recover || true
+    fastblock mon recover --without-last-changes || true
     fastblock pg recover --all
 }
 

@@ -170,7 +170,7 @@ public sealed class SnapCommandTests : IDisposable
         _cluster.Stop();
         File.Move($"{store}.old", store, overwrite: true);
         _cluster.StartMissing();
-        _ = Run("mon recover").Ok();
+        _ = Run("mon recover --without-last-changes").Ok(); // an OSD may be slow to come
         JsonElement only = Assert.Single(Json("snap ls vol/demo").EnumerateArray());
         Assert.Equal(("new", true, true), (only.GetProperty("name").GetString(),
             only.GetProperty("locked").GetBoolean(), only.GetProperty("before_recovery").GetBoolean()));

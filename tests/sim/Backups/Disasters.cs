@@ -63,7 +63,8 @@ internal sealed class Disasters(RepoScenario scenario, Site site)
         mon.Start();
         scenario.Until("the old store is noticed", () => mon.Server is { IsStoreOld: true } ? null : "it serves");
         site.RestartAdmin();
-        site.Insist(new() { MonRecover = new() { Force = true } }); // the OSDs may lack the worker's last epoch
+        // The OSDs may lack the worker's last epoch.
+        site.Insist(new() { MonRecover = new() { WithoutLastChanges = true } });
     }
 
     /// <summary>Starts all machines on old copies. Only the repository shows that turns are repeated.</summary>

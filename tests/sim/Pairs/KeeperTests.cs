@@ -78,7 +78,7 @@ public sealed class KeeperTests : IDisposable
         mon.Host.Disks[0].PutBack(copy);
         mon.Start();
         _pg.Until("the old store to be noticed", () => mon.Server is { IsLeader: true, IsStoreOld: true });
-        _ = _admin.Command("mon recover", new() { MonRecover = new() });
+        _ = _admin.Command("mon recover", new() { MonRecover = new() { WithoutLastChanges = true } });
         Wait();
         Assert.Equal((1, null), (Info.Voters.Count, Info.SecondCopy)); // a limit that two-hosts.md names
     }

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Fastblock.Tests.Sim.Restores;
 
-/// <summary>Goal: 'mon recover' drops no change without --force, if anything hints at that change. Method: the OSDs
+/// <summary>Goal: 'mon recover' drops no change unasked, if anything hints at that change. Method: the OSDs
 /// that come have stopped before the last image was made.</summary>
 public sealed class LastChangesTests : IDisposable
 {
@@ -47,15 +47,15 @@ public sealed class LastChangesTests : IDisposable
     }
 
     [Fact]
-    public void Changes_that_only_a_client_has_seen_are_given_up_only_by_force()
+    public void Changes_that_only_a_client_has_seen_are_given_up_only_on_request()
     {
         foreach (OsdNode osd in _bench.Osds) { osd.Host.Kill(); }
         MakeImage("late");
         AdminNode rescuer = RestoreMonitor([.. _bench.Osds]);
         _ = _bench.Admin.Try(new() { Status = new() });
         RequireRefusal(rescuer, "the cluster has reached");
-        ControlReply forced = rescuer.Command("mon recover", new() { MonRecover = new() { Force = true } });
-        Assert.Contains(MonRecovery.Gap, forced.MonRecoverResult.Losses.Single(), StringComparison.Ordinal);
+        MonRecoverResult result = MonRecovery.AcceptingGap(rescuer).MonRecoverResult;
+        Assert.Contains("may lack the last changes", result.Losses.Single(), StringComparison.Ordinal);
         Assert.False(HasLateImage);
     }
 
@@ -68,6 +68,7 @@ public sealed class LastChangesTests : IDisposable
         ControlReply reply = admin.Command("mon recover", new() { MonRecover = new() }, ControlStatus.StatusWrongState);
         Assert.True(reply.Status is ControlStatus.StatusWrongState, Dropped);
         Assert.Contains(reason, reply.Text, StringComparison.Ordinal);
+        Assert.EndsWith("--without-last-changes", reply.Text, StringComparison.Ordinal);
     }
 
     private void MakeImage(string name)
