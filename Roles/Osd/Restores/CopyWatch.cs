@@ -50,6 +50,8 @@ internal sealed class CopyWatch : ILinkGate
     private long _startedAt;
     private bool _hasComplained;
     private bool _hasServed;
+    private bool _hasReleased;
+    private bool _hasFoundCopy;
 
     public CopyWatch(PgShard shard, Log log, Action<Errno> onFailed)
     {
@@ -75,8 +77,9 @@ internal sealed class CopyWatch : ILinkGate
         && (group.IsLeader || !group.LeaderHint.IsNone));
 
     /// <summary>True once the monitors have confirmed this run, or confirmed peers have confirmed all its replicas.
-    /// Until then the shard's words may be as old as the peers' devices, and passing them proves nothing.</summary>
-    public bool IsConfirmed { get; private set; }
+    /// Until then the shard's words may be as old as the peers' devices, and passing them proves nothing. Nor does it
+    /// in a run that has found the device to be a copy.</summary>
+    public bool IsConfirmed => !_hasFoundCopy && (_patientUntil is not null || (_hasReleased && _held.Count == 0));
 
     /// <summary>True if the monitors are of a version that knows no old copies, and so gives none up.</summary>
     public bool AreMonitorsOld { get; set; }
@@ -101,7 +104,6 @@ internal sealed class CopyWatch : ILinkGate
     /// <summary>Called when the monitors have answered, and their word has passed.</summary>
     public void OnConfirmed()
     {
-        IsConfirmed = true;
         _confirmedAt = _shard.Reactor.NowNanos;
         _patientUntil ??= (Sabotage.Is(SabotageKind.PatienceFromStart) ? _startedAt : _confirmedAt) + PatienceNanos;
         Release();
@@ -163,6 +165,7 @@ internal sealed class CopyWatch : ILinkGate
     public void OnCopy(uint line)
     {
         if (!Own.Leave(line)) { return; }
+        _hasFoundCopy = true;
         Reached.Mark("osd: device is an old copy");
         _log.Error(
             $"shard {_shard.Layout.Shard}: the device is an old copy, the cluster remembers more of it; its replicas "
@@ -338,16 +341,14 @@ internal sealed class CopyWatch : ILinkGate
     private void Release()
     {
         if (_held.Count == 0) { return; }
-        bool hasReleased = false;
         _ = _held.RemoveAll(group =>
         {
             if (group.IsSuspended || Host.FindGroup(group.Id) != group) { return true; }
             if (!MayTakePart(group)) { return false; }
             group.BecomeDurable();
-            hasReleased = true;
+            _hasReleased = true;
             return true;
         });
-        IsConfirmed |= hasReleased && _held.Count == 0;
     }
 
     /// <summary>True if the monitors and all other voters have confirmed this shard. After a short time either is

@@ -27,6 +27,8 @@ public sealed class WithoutWitnessTests
         RequireWaiting(bench, bench.Osds);
         bench.Mons[0].Start();
         bench.Until("the copies are noticed", () => bench.Osds.All(osd => On(osd, 0)!.Group!.IsSuspended));
+        bench.World.RunFor(Second);
+        Assert.DoesNotContain(bench.Osds, osd => OnePg.ShardOf(osd).Copies.IsConfirmed);
     }
 
     [Theory]
