@@ -18,9 +18,11 @@ internal sealed class SingleCopies(MonFacts facts, PgGoals goals)
     {
         HashSet<OsdId> awaited = []; // looked up only
         if (Sabotage.Is(SabotageKind.SingleCopyHeldBack)) { return awaited; }
-        foreach (PoolInfo pool in Map.Pools.Where(pool => pool.Replicas > 1))
+        foreach (PoolInfo pool in Map.Pools.Where(MayHaveSingleCopies))
         {
             List<PlacementOsd> places = PlannerInput.PlaceableOsds(Map, pool).FindAll(TakesData);
+            if (places.Count == 0) { continue; }
+            await goals.UpdateAsync();
             foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
             {
                 if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
@@ -37,6 +39,11 @@ internal sealed class SingleCopies(MonFacts facts, PgGoals goals)
         }
         return awaited;
     }
+
+    /// <summary>A PG gets down to one voter only by a pair's failover or by 'pg recover', or it has not grown
+    /// yet.</summary>
+    private static bool MayHaveSingleCopies(PoolInfo pool) =>
+        pool.Replicas > 1 && (pool.HasPairs || pool.GrowsFrom == 1 || pool.RecoveredAt != 0);
 
     private bool TakesData(PlacementOsd place) =>
         Map.TryGetOsd(place.Id, out OsdInfo? osd) && osd is { Up: true, Full: false };
