@@ -206,7 +206,7 @@ internal sealed class HealthCode
             + "mending one of them is enough");
 
     public static readonly HealthCode PgDiverged = new("PG_DIVERGED", HealthLevel.HealthErr,
-        "{0} PG[|s] went on without writes that one of [its|their] replicas has",
+        "{0} PG[|s] may have gone on without writes that one of [its|their] replicas has",
         "that replica is kept and takes no part: 'fastblock pg recover PG' shows both sides; continue from it with "
             + "--from, or give it up with --discard");
 

@@ -101,8 +101,8 @@ internal sealed partial class OsdShard
         && !(info.IsUnconfirmed && info.Voters.Any(voter => group.Members.IsMember(new NodeId(voter.Osd.Value))))
         && !Sabotage.Is(SabotageKind.RivalGroupDeleted);
 
-    /// <summary>True for a complete replica that no record has named since 'mon recover'. Its group may have gone on
-    /// from copies, under restored monitors. Nothing tells it from one that has merely missed a move. It
+    /// <summary>True for a complete replica that no confirmed record has named since 'mon recover'. Its group may
+    /// have gone on from copies, under restored monitors. Nothing tells it from one that has merely missed a move. It
     /// counts also if its device has been exposed as a copy since, unless it is given up.</summary>
     private bool MayHaveGoneOn(PgReplica pg) =>
         pg is { Aside.Reason: PgAside.None } or { Aside.Reason: PgAside.Restored, MayGo: false }

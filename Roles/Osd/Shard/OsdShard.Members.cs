@@ -131,7 +131,9 @@ internal sealed partial class OsdShard
     private void Follow(PgReplica pg, PgInfo info)
     {
         pg.Info = info;
-        if (info.Changed.Value > pg.FollowedEpoch)
+        // A recovered record may name a replica that its rival group has left already: see MayHaveGoneOn.
+        bool awaitsLeader = info.IsUnconfirmed && pg.FollowedEpoch < Map.RecoveredAt;
+        if (info.Changed.Value > pg.FollowedEpoch && !awaitsLeader)
         {
             pg.FollowedEpoch = info.Changed.Value;
             _toNote.Add(pg);

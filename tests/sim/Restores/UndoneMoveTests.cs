@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Forks;
@@ -127,6 +128,32 @@ public sealed class UndoneMoveTests : IDisposable
         RequireKept(_restored);
         admin.Discard();
         _bench.Until("they are deleted", () => _restored.All(osd => ForkBench.On(osd, 0) is null));
+    }
+
+    /// <summary>The test plays a recovered map from the middle of a move that the later OSDs had finished.</summary>
+    [Fact]
+    public void A_replica_that_only_the_unconfirmed_record_names_is_kept()
+    {
+        PgInfo old = Record;
+        PgMember[] later =
+            [.. _bench.Osds.Except(_restored).Select(osd => new PgMember(new(osd.Id!.Value), osd.Device))];
+        PgMembership moving = new(9, 500) { Voters = later, Outgoing = old.Members, IsUnconfirmed = true };
+        PgMembership moved = new(9, 501) { Voters = later };
+        _bench.Mons[0].Host.Kill();
+        Tell(MapKeys.Eras, MonEras.BeginAnew(id: 5, first: 1000), epoch: 1000);
+        Tell(MapKeys.Pg(old.Id), (old with { Reported = moving }).ToBytes(), epoch: 1001);
+        Tell(MapKeys.Pg(old.Id), (old with { Members = later, Reported = moved }).ToBytes(), epoch: 1002);
+        RequireKept([_bench.Followers[0]]);
+
+        void Tell(string key, byte[] record, ulong epoch)
+        {
+            _bench.Followers[0].Host.Process!.Seats[0].Do(() =>
+            {
+                OneShard.Put(OnePg.ShardOf(_bench.Followers[0]), key, record, epoch);
+                OnePg.ShardOf(_bench.Followers[0]).OnMapChanged();
+            });
+            _bench.World.RunFor(Units.NanosPerSecond);
+        }
     }
 
     /// <summary>The recovered map names the restored leader, and the later OSDs confirm it first.</summary>
