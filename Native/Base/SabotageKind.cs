@@ -779,6 +779,9 @@ internal enum SabotageKind
     /// <summary>'mon recover' takes a map although a newer one is known, or may be on an absent OSD.</summary>
     LastChangesDropped,
 
+    /// <summary>After 'mon recover', gateways get the old store's secrets, although they had changed.</summary>
+    OldSecretsServed,
+
     /// <summary>Complete replicas are deleted because a recovered map has left them.</summary>
     RivalGroupDeleted,
 

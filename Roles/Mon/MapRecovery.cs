@@ -285,6 +285,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         result.KeepsOsds = true;
         result.Losses.AddRange(gaps);
+        result.Losses.AddRange(newest.WithoutSecrets(_store));
         result.LostKeys.AddRange(newest.WithoutKeys(_store, onlyLocked: false));
         (result.Epoch, result.KnownEpoch, result.Done) = (_store.Revision, guard.KnownEpoch,
             !request.CheckOnly);

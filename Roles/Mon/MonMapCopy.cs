@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
@@ -124,6 +125,12 @@ internal sealed class MonMapCopy(uint? osd)
             && !store.TryGet(MapKeys.ImageKey(image.Id), out _)
             && (!onlyLocked || _map.Snapshots.Of(image.Id).Exists(one => one.LockedUntilUptimeMs != 0)))
         .Take(MostTold).Select(image => _map.FullName(image.Id));
+
+    /// <summary>Describes the subsystems whose hosts need secrets that the store lacks. No OSD has those.</summary>
+    public IEnumerable<string> WithoutSecrets(MonStore store) => _map.Fabrics.Subsystems
+        .Where(subsystem => HostSecretCommands.Read(store, subsystem).Hosts.Count < subsystem.Secured.Count)
+        .Take(MostTold).Select(subsystem => $"the monitors lack the newest secrets of subsystem {subsystem.Nqn}: "
+            + "set those of all its hosts again with 'fastblock subsystem allow'");
 
     /// <summary>Lists the monitors that the store does not know; empty if there are none.</summary>
     public string OtherMons(ClusterMap store)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.State;
@@ -38,6 +39,11 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
         {
             return Invalid("a secret of the host is needed: the subsystem's own is of no use without it");
         }
+        if (host.TlsKey.Length == 0 && subsystem.TryGetSecured(given.Host, out SecuredHost before) && before.HasTls)
+        {
+            return Invalid($"host {given.Host} connects by TLS, and its key was lost in 'mon recover': give it a TLS "
+                + "key, too, or deny it first");
+        }
         SortedSet<string> hosts = new(subsystem.Hosts, StringComparer.Ordinal) { given.Host };
         subsystem = subsystems.Owners.ChangedBy(subsystem, key, letsIn: true);
         return subsystems.Put(subsystem with { Hosts = [.. hosts] }, secrets);
@@ -49,12 +55,14 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
             ? Answer(new ControlReply { HostSecretsResult = Read(facts.Store, subsystem) }) : refusal;
 
     /// <summary>Reads the secrets of a subsystem. An older monitor may have left some of hosts that are gone: these are
-    /// left out.</summary>
+    /// left out. So are all, if 'mon recover' has brought a map in which they had changed: nothing tells which of them
+    /// were revoked.</summary>
     public static HostSecretsRecord Read(MonStore store, SubsystemInfo subsystem)
     {
         HostSecretsRecord kept = new() { Version = subsystem.SecretsVersion };
         if (!store.TryGet(KeyOf(subsystem.Nqn), out StoreValue value)
-            || !ProtoReader.TryParse(HostSecretsRecord.Parser, value.Bytes, out HostSecretsRecord record))
+            || !ProtoReader.TryParse(HostSecretsRecord.Parser, value.Bytes, out HostSecretsRecord record)
+            || (record.Version != subsystem.SecretsVersion && !Sabotage.Is(SabotageKind.OldSecretsServed)))
         {
             return kept;
         }

@@ -263,6 +263,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             secured.Add(new SecuredHost(one.Host, one.Secret.Length > 0, one.ControllerSecret.Length > 0,
                 one.TlsKey.Length > 0));
         }
+        // A host whose secret was lost stays locked out. Without its entry it would be believed.
+        secured.AddRange(subsystem.Secured.Where(lost => subsystem.Hosts.Contains(lost.Nqn)
+            && !secrets.Hosts.Any(one => one.Host == lost.Nqn)));
+        secured.Sort((one, other) => string.CompareOrdinal(one.Nqn, other.Nqn));
         byte[] bytes = secrets.ToByteArray();
         if (bytes.Length > ClusterLimits.MaxSubsystemBytes)
         {

@@ -1,9 +1,12 @@
 using System;
 using System.Linq;
 using System.Text;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Mon;
 using Xunit;
 
@@ -15,6 +18,7 @@ public sealed class SecretStoreTests
     private const string Host = "nqn.2014-08.com.example:b";
     private const string Secret = "DHHC-1:00:AAcOFRwjKjE4P0ZNVFtiaXB3foWMk5qhqK+2vcTL0tk/PUPo:";
     private const string Other = "DHHC-1:01:AQgPFh0kKzI5QEdOVVxjanF4f4aNlJuiqbC3vsXM09pl1OOC:";
+    private const string Revived = "a replaced secret is valid again";
     private const string Tls = "NVMeTLSkey-1:01:VRLbtnN9AQb2WXW3c9+wEf/DRLz0QuLdbYvEhwtdWwNf9LrZ:";
 
     private readonly MonFixture _mon = new MonFixture().WithOsds(3).WithPool();
@@ -70,6 +74,35 @@ public sealed class SecretStoreTests
     }
 
     [Fact]
+    public void A_recovery_revives_no_secret_that_was_replaced()
+    {
+        _ = Allow(Secret);
+        Assert.Empty(_mon.Store.Copy().WithoutSecrets(_mon.Store));
+        ReplaceSecretAndRecover();
+        Assert.True(Secrets().Hosts.Count == 0, Revived);
+        _ = Assert.Single(_mon.Store.Copy().WithoutSecrets(_mon.Store));
+        Assert.Equal(ControlStatus.StatusOk, Allow(Other).Status);
+        Assert.Equal(Other, Secrets().Hosts.Single().Secret);
+    }
+
+    [Fact]
+    public void A_revived_secret_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.OldSecretsServed, Revived, A_recovery_revives_no_secret_that_was_replaced);
+
+    [Fact]
+    public void A_host_whose_secrets_were_lost_still_has_to_prove_as_much()
+    {
+        _ = Allow(Secret, tls: Tls);
+        ReplaceSecretAndRecover();
+        HostSecretRecord another = new() { Host = "nqn.2014-08.com.example:c", Secret = Secret };
+        Assert.Equal("", _mon.Do(new() { HostSecret = new() { Subsystem = "db", Host = another } }).Text);
+        Assert.Equal(new SecuredHost(Host, true, false, true), Db.Secured[0]);
+        Assert.False(Db.BelievesHosts);
+        Assert.Contains("TLS key", Allow(Other).Text, StringComparison.Ordinal);
+        Assert.Equal(ControlStatus.StatusOk, Allow(Other, tls: Tls).Status);
+    }
+
+    [Fact]
     public void Wrong_secrets_are_refused_without_showing_them()
     {
         foreach (ControlReply reply in (ControlReply[])[Allow("DHHC-1:00:abc:"), Allow(Secret[..^3] + "x:"), Allow(),
@@ -99,4 +132,15 @@ public sealed class SecretStoreTests
     {
         HostSecrets = new HostSecretsRequest { Subsystem = "db" },
     }).HostSecretsResult;
+
+    /// <summary>Leaves the store as 'mon recover' does: with the newest map, and the secrets from before.</summary>
+    private void ReplaceSecretAndRecover()
+    {
+        string key = HostSecretCommands.KeyOf(Db.Nqn);
+        Assert.True(_mon.Store.TryGet(key, out StoreValue old));
+        _ = Allow(Other);
+        MonChanges changes = new(_mon.Store);
+        changes.Put(key, old.Bytes);
+        _mon.Apply(changes);
+    }
 }
