@@ -67,8 +67,8 @@ internal sealed class AsideReplicas(PgShard shard, Log log)
     {
         Reached.Mark("osd: replica of a rival group kept");
         log.Error(
-            $"pg {pg.Id}: it may have gone on here from old copies, but the recovered map has left this replica; "
-                + $"it is kept and takes no part: see 'fastblock pg recover {pg.Id}'");
+            $"pg {pg.Id}: it may have gone on here from old copies, but the recovered map has left it; "
+                + $"this replica is kept and takes no part: see 'fastblock pg recover {pg.Id}'");
         Set(pg, PgAside.Diverged);
     }
 
