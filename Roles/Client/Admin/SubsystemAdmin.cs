@@ -52,6 +52,7 @@ internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
         while (true)
         {
             request.Fence = Now >= fenceNanos;
+            request.LogsEpochs = true;
             ControlReply reply = await calls.Within(deadline - Now).TryAsync(new() { Withdrawal = request });
             if (UnknownRequest.Is(reply)) { return new ControlReply(); } // older monitors follow no gateway
             if (reply.WithdrawalResult is not { } result) { return reply; }

@@ -99,6 +99,7 @@ internal sealed class GatewayCommands(MonFacts facts)
         }
         MonChanges changes = new(facts.Store);
         changes.Delete(MapKeys.Gateway(gateway.Number));
+        new Withdrawals(facts).NoteForgotten(changes, gateway);
         facts.Gateways.Forget(gateway.Number);
         return Do(changes);
     }

@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -20,11 +21,26 @@ internal sealed class Withdrawals(MonFacts facts)
 
     private ClusterMap Map => facts.Map;
 
+    /// <summary>Processes of forgotten gateways. They may only be cut off, and still serve their hosts.</summary>
+    private IList<ByteString> Forgotten => field ??= Read().Forgotten;
+
+    private bool MayGatewaysRun => Map.Fabrics.Gateways.Count > 0 || Forgotten.Count > 0;
+
+    /// <summary>Remembers a gateway whose record is being deleted, unless it is known to have ended.</summary>
+    public void NoteForgotten(MonChanges changes, GatewayInfo gateway)
+    {
+        if (gateway.IsStopped || !Map.Cluster!.HasOwnLevel) { return; }
+        WithdrawalsRecord record = Read();
+        record.Forgotten.Add(UuidBytes.ToBytes(gateway.Instance));
+        if (record.Forgotten.Count > ClusterLimits.MaxGateways) { record.Forgotten.RemoveAt(0); }
+        Write(changes, record);
+    }
+
     /// <summary>Adds a withdrawal to the changes that cause it, and forgets those that are complete.</summary>
     public void Note(MonChanges changes, string nqn, IReadOnlyList<NamespaceInfo> volumes)
     {
         SortedSet<ulong> unlogged = [];
-        foreach (NamespaceInfo volume in Map.Fabrics.Gateways.Count > 0 ? volumes : [])
+        foreach (NamespaceInfo volume in MayGatewaysRun ? volumes : [])
         {
             if (!Map.TryGetImage(volume.Image, out ImageInfo? image) || !image.IsNamed) { continue; }
             changes.Put(image with { WithdrawnAt = facts.Store.Revision + 1 }); // OSDs then refuse older readers
@@ -61,23 +77,36 @@ internal sealed class Withdrawals(MonFacts facts)
         }
         MonChanges changes = new(facts.Store);
         List<WithdrawalRecord> asked = [.. record.All.Where(one => one.Nqn == nqn && one.Epoch <= result.UpTo)];
-        result.ReadFences.AddRange(SettleReads(asked, [.. request.Logged], client));
+        List<ReadFence> reads = SettleReads(asked, [.. request.Logged], client);
         if (told.Count + request.Logged.Count > 0) { Write(changes, record); }
         if (open.Count > 0 && !request.Fence)
         {
-            result.Gateways.AddRange(Behind(open.Values.Max(one => one.Epoch))
-                .Where(one => one.IsAlive && !facts.Gateways.IsSilent(one.Number, nowNanos)).Select(one => one.Name));
+            result.Gateways.AddRange(Awaited(open.Values.Max(one => one.Epoch), nowNanos));
         }
         foreach ((ImageInfo image, ulong epoch) in open.Values.Take(result.Gateways.Count > 0 ? 0 : FencesOfReply))
         {
             result.Fences.Add(Fence(changes, image, epoch));
         }
+        // Writes come first: a read fence that waits for a PG must not keep their fences from the other PGs.
+        bool areReadsDue = reads.Count > 0 && result.Gateways.Count + result.Fences.Count == 0;
+        if (areReadsDue && request.LogsEpochs) { result.ReadFences.AddRange(reads.Take(FencesOfReply)); }
+        else if (areReadsDue)
+        {
+            // An older client logs nothing. That is safe only if every gateway has shut the hosts out itself.
+            ulong newest = reads.Max(one => one.Epoch);
+            if (!request.Fence) { result.Gateways.AddRange(Awaited(newest, nowNanos)); }
+            if (result.Gateways.Count == 0 && (Behind(newest).Any() || Forgotten.Count > 0))
+            {
+                return WrongState("a gateway that does not answer may still read for that host, and only a client of "
+                    + $"{Levels.OwnRelease} can prevent that: upgrade this one").With(ErrorCode.UpgradeNeeded);
+            }
+        }
         ControlReply reply = new() { WithdrawalResult = result };
         return changes.IsEmpty ? Answer(reply) : Do(changes, reply);
     }
 
-    /// <summary>Drops the images whose PGs have the epoch, and returns the next fences for the others.</summary>
-    private IEnumerable<ReadFence> SettleReads(List<WithdrawalRecord> asked, HashSet<ulong> logged, ClientInfo? client)
+    /// <summary>Drops the images whose PGs have the epoch, and returns the fences for the others.</summary>
+    private List<ReadFence> SettleReads(List<WithdrawalRecord> asked, HashSet<ulong> logged, ClientInfo? client)
     {
         SortedDictionary<ulong, ulong> epochs = [];
         foreach (WithdrawalRecord one in asked)
@@ -89,7 +118,7 @@ internal sealed class Withdrawals(MonFacts facts)
                 else { epochs[image.Id.Value] = one.Epoch; } // the newest comes last, and covers the others
             }
         }
-        return epochs.Take(FencesOfReply).Select(one => new ReadFence { Image = one.Key, Epoch = one.Value });
+        return [.. epochs.Select(one => new ReadFence { Image = one.Key, Epoch = one.Value })];
     }
 
     /// <summary>No report of a gateway ends this: one that was forgotten meanwhile may still run.</summary>
@@ -123,7 +152,7 @@ internal sealed class Withdrawals(MonFacts facts)
     {
         List<ImageInfo> open = [];
         bool isAnyBehind = Behind(withdrawal.Epoch).Any();
-        foreach (ulong id in Map.Fabrics.Gateways.Count > 0 ? withdrawal.Images : [])
+        foreach (ulong id in MayGatewaysRun ? withdrawal.Images : [])
         {
             if (!Map.TryGetImage(new ImageId(id), out ImageInfo? image) || !image.IsNamed) { continue; }
             bool isOpen = image.HasWriters ? isAnyBehind || IsOwnerBehind(image, withdrawal.Epoch)
@@ -136,10 +165,21 @@ internal sealed class Withdrawals(MonFacts facts)
     private IEnumerable<GatewayInfo> Behind(ulong epoch) =>
         Map.Fabrics.Gateways.Where(one => !one.IsStopped && facts.Gateways.ServedEpochOf(one.Number) < epoch);
 
-    /// <summary>True also for an earlier process of a gateway, which reports no more.</summary>
-    private bool IsOwnerBehind(ImageInfo image, ulong epoch) =>
-        image.Owned && Map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out GatewayInfo? owner)
-        && (owner.Instance != image.OwnerInstance || facts.Gateways.ServedEpochOf(owner.Number) < epoch);
+    /// <summary>Names the gateways that are behind, and may still catch up.</summary>
+    private IEnumerable<string> Awaited(ulong epoch, long nowNanos) =>
+        Behind(epoch).Where(one => one.IsAlive && !facts.Gateways.IsSilent(one.Number, nowNanos))
+            .Select(one => one.Name);
+
+    /// <summary>True also for a forgotten gateway, and for an earlier process of one. They report no more.</summary>
+    private bool IsOwnerBehind(ImageInfo image, ulong epoch)
+    {
+        if (!image.Owned) { return false; }
+        if (!Map.Fabrics.TryGetGatewayOf(image.OwnerInstance, out GatewayInfo? owner))
+        {
+            return Forgotten.Contains(UuidBytes.ToBytes(image.OwnerInstance));
+        }
+        return owner.Instance != image.OwnerInstance || facts.Gateways.ServedEpochOf(owner.Number) < epoch;
+    }
 
     private WithdrawalsRecord Read() => facts.Store.TryGet(StoreKeys.Withdrawals, out StoreValue value)
         && ProtoReader.TryParse(WithdrawalsRecord.Parser, value.Bytes, out WithdrawalsRecord record) ? record : new();
@@ -148,7 +188,7 @@ internal sealed class Withdrawals(MonFacts facts)
     /// its oldest. Those without open writes go first, since clients of 0.4.0 never complete them.</summary>
     private void Write(MonChanges changes, WithdrawalsRecord record)
     {
-        WithdrawalsRecord kept = new();
+        WithdrawalsRecord kept = new() { Forgotten = { record.Forgotten } };
         foreach (WithdrawalRecord one in record.All)
         {
             List<ImageInfo> open = OpenImagesOf(one), unlogged = UnloggedImagesOf(one);

@@ -104,9 +104,13 @@ internal sealed class WriteAdmission(PgReplica pg, PgShard shard)
 
     /// <summary>Judges the record that a request may add for its image.</summary>
     /// <returns>Ok; NoSpace.</returns>
-    public DataStatus JudgeSession(DataOp op, ImageId image) =>
-        op is DataOp.OpenSession or DataOp.Fill or DataOp.Withdraw && !HasRoomFor(image)
-            ? DataStatus.NoSpace : DataStatus.Ok;
+    public DataStatus JudgeSession(DataOp op, ImageId image)
+    {
+        // A host must be removable while no further image can be opened.
+        if (op is DataOp.Withdraw && shard.Space.HasRoomForRelief) { return DataStatus.Ok; }
+        bool addsRecord = op is DataOp.OpenSession or DataOp.Fill or DataOp.Withdraw;
+        return addsRecord && !HasRoomFor(image) ? DataStatus.NoSpace : DataStatus.Ok;
+    }
 
     /// <summary>Judges the rewrite of a block with this checksum. A full PG rewrites only zeros.</summary>
     /// <returns>Ok; NoSpace.</returns>

@@ -46,13 +46,14 @@ public sealed class WithdrawalTests : SnapFixture
     private string Left(bool fence = false, params ulong[] told)
     {
         WithdrawalRequest request = new() { Subsystem = "db", Fence = fence, Told = { told }, Logged = { told } };
+        request.LogsEpochs = true;
         WithdrawalResult result = Ok(Mon.Do(new() { Withdrawal = request })).WithdrawalResult;
         Assert.All(result.Fences, one => Assert.Equal(Image(one.Image).OwnerGeneration, one.Order.Generation));
         return string.Join(' ', result.Gateways.Concat(result.Fences.Select(one => Image(one.Image).Name)));
     }
 
     private ReadFence[] ReadFences(params ulong[] logged) =>
-        [.. Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", Logged = { logged } } }))
+        [.. Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", Logged = { logged }, LogsEpochs = true } }))
             .WithdrawalResult.ReadFences];
 
     [Theory]
@@ -93,6 +94,7 @@ public sealed class WithdrawalTests : SnapFixture
         ulong first = Mon.Store.Revision;
         Withdraw("remove");
         ulong second = Mon.Store.Revision;
+        Announce("gw", 1, served: second);
         Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", UpTo = first, Logged = { A } } }));
         Assert.Equal(second, Assert.Single(ReadFences()).Epoch);
     }
@@ -104,7 +106,45 @@ public sealed class WithdrawalTests : SnapFixture
         changes.Put(MapKeys.Cluster, (Mon.Map.Cluster! with { Level = Levels.Previous }).ToBytes());
         Mon.Apply(changes);
         Withdraw();
+        Announce("gw", 1, served: Mon.Store.Revision);
         Assert.Empty(ReadFences());
+    }
+
+    [Fact]
+    public void Reads_are_fenced_only_after_the_writes()
+    {
+        Withdraw();
+        Assert.Empty(ReadFences()); // the gateway is awaited
+        Assert.Equal("a", Left(fence: true));
+        Assert.Empty(ReadFences());
+        Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", Told = { A }, LogsEpochs = true } }));
+        Assert.Equal(A, Assert.Single(ReadFences()).Image);
+    }
+
+    [Fact]
+    public void A_forgotten_gateway_is_fenced_for_writes_and_reads()
+    {
+        Mon.Now += 11 * Units.NanosPerSecond;
+        Ok(Mon.Do(new() { GatewayForget = new() { Name = "gw" } }));
+        Withdraw();
+        ulong epoch = Mon.Store.Revision;
+        Assert.Equal(("a", false), (Left(), Image(A).Owned));
+        Ok(Mon.Do(new() { Withdrawal = new() { Subsystem = "db", Told = { A }, LogsEpochs = true } }));
+        Assert.Equal((epoch, epoch), (Image(A).WithdrawnAt, Assert.Single(ReadFences()).Epoch));
+    }
+
+    [Fact]
+    public void A_client_that_logs_no_epoch_succeeds_only_if_every_gateway_has_served_the_change()
+    {
+        Withdraw();
+        ulong epoch = Mon.Store.Revision;
+        Assert.Equal("a", Left(fence: true));
+        WithdrawalRequest old = new() { Subsystem = "db", Told = { A } };
+        Assert.Equal(["gw"], Ok(Mon.Do(new() { Withdrawal = old })).WithdrawalResult.Gateways);
+        old = new() { Subsystem = "db", Fence = true };
+        Assert.Equal(ErrorCode.UpgradeNeeded, Mon.Do(new() { Withdrawal = old }).Code);
+        Announce("gw", 1, served: epoch);
+        Assert.True(Ok(Mon.Do(new() { Withdrawal = old })).WithdrawalResult is { Gateways: [], Fences: [] });
     }
 
     [Fact]
