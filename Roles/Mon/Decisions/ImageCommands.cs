@@ -152,7 +152,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, note));
     }
 
-    /// <summary>Makes an image smaller. If it was never opened for writing, there is nothing to cut.</summary>
+    /// <summary>Makes an image smaller. If no PG knows it, there is nothing to cut.</summary>
     private MonVerdict Shrink(ImageInfo image, ImageResizeRequest request)
     {
         if (image.AncestorsOf(0) is [{ } parent, ..] && request.SizeBytes < parent.SizeBytes)
@@ -168,8 +168,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
                 .With(ErrorCode.WouldShrink);
         }
         if (AttachmentRules.WhyNotChange(Map, image) is { } attached) { return attached; }
-        // A withdrawal gives even an empty image sessions, which must learn of the cut.
-        bool isKnownToPgs = image.MayHaveData || image.WithdrawnAt != 0;
+        // A withdrawal or the read of a snapshot gives even an empty image sessions, which must learn of the cut.
+        bool isKnownToPgs = image.MayHaveData || image.WithdrawnAt != 0 || image.Snapshots.Stamp != 0;
         if (isKnownToPgs && !image.IsShrinking && TooManyFreeing(image.Pool) is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
         changes.Put(image.CutTo(request.SizeBytes) with { IsShrinking = isKnownToPgs });

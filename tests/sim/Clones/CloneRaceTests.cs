@@ -195,6 +195,22 @@ public sealed class CloneRaceTests : IDisposable
         SabotageKind.WithdrawnCloneInherits, "the removed host reads",
         A_gateway_that_missed_a_withdrawal_reads_no_inherited_blocks_of_a_snapshot);
 
+    /// <summary>The read makes a session with the first size, beyond which the PG refuses writes until a cut.</summary>
+    [Fact]
+    public void An_empty_image_whose_snapshot_was_read_takes_writes_after_it_has_shrunk_and_grown()
+    {
+        Volume empty = _rig.Make(64);
+        TakenSnapshot taken = _rig.Snapshot(empty);
+        ClientSeat seat = _rig.NewSeat();
+        VolumePort reader = _rig.Run(seat.Seat, () => seat.OpenAsync(empty, taken))!;
+        Assert.NotNull(_rig.Run(seat.Seat, () => reader.ReadAsync(0, 8)));
+        _rig.Close(reader);
+        _rig.Resize(empty, 32);
+        _rig.Resize(empty, 96);
+        VolumePort owner = _rig.Open(empty);
+        Assert.Equal(Errno.None, _rig.Run(owner.Seat, () => owner.ChangeAsync(ImageOp.Write, 80, 8)));
+    }
+
     /// <summary>Copies of the first attempts arrive after the window has passed their sequences.</summary>
     [Fact]
     public void Overwrites_pass_writes_that_wait_for_room_or_for_a_fill()
