@@ -183,8 +183,31 @@ internal sealed class CopyRoom
     /// PG.</summary>
     private long LeftOn(OsdInfo osd, PgInfo pg, long pgBytes, List<PgMember> beside)
     {
-        // A missing replica is the greater danger.
-        if (_facts.LacksMargins(osd.Id) && Lost is null && _lacksReplica?.Invoke(pg) is not true) { return -1; }
+        long left = RoomOn(osd, pg, pgBytes, beside);
+        if (!_facts.LacksMargins(osd.Id)) { return left; }
+        // A cluster may have no other disks, so such an OSD is the last choice for a replica that needs a place.
+        return OnlyRebalances(pg) ? -1 : Math.Min(left, pgBytes);
+    }
+
+    /// <summary>True if the PG has all its replicas, and each could stay where it is.</summary>
+    private bool OnlyRebalances(PgInfo pg)
+    {
+        // Forecasts ask about replicas that will have to move.
+        if (_lacksReplica is null || _lacksReplica(pg)) { return false; }
+        if (!Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool)) { return false; }
+        HashSet<string> domains = new(StringComparer.Ordinal); // only counted
+        foreach (PgMember voter in pg.Voters)
+        {
+            if (!Map.TryGetOsd(voter.Osd, out OsdInfo? osd)) { return false; }
+            if (!PlannerInput.IsPlaceable(osd) || !pool.Admits(osd) || osd.Full || osd.NearFull) { return false; }
+            _ = domains.Add(PlannerInput.DomainOf(osd, pool.FailureDomain));
+        }
+        return domains.Count >= pool.Replicas;
+    }
+
+    /// <inheritdoc cref="LeftOn"/>
+    private long RoomOn(OsdInfo osd, PgInfo pg, long pgBytes, List<PgMember> beside)
+    {
         bool isMarked = osd.Full || osd.NearFull;
         if (SpacesOf(osd.Id) is not { } spaces) { return isMarked ? -1 : MostBytes; }
         Space shard = ShardOf(spaces, pg);

@@ -1,3 +1,4 @@
+using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
@@ -6,7 +7,7 @@ using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon;
 
-/// <summary>Goal: an OSD whose disk lacks margins is an error, and gets only replicas that are missing.</summary>
+/// <summary>Goal: an OSD whose disk lacks margins is an error, and gets only replicas that need a place.</summary>
 public sealed class MonMarginTests
 {
     private const uint Old = 3;
@@ -41,9 +42,31 @@ public sealed class MonMarginTests
         Assert.Contains(_mon.Map.Pgs, IsOnOld);
     }
 
+    [Fact]
+    public void A_running_osd_is_emptied_and_may_be_remade_although_all_disks_are_old()
+    {
+        Settle(_ => true);
+        Assert.DoesNotContain(_mon.Map.Pgs, IsOnOld);
+        OsdNewRequest successor = new()
+        {
+            DeviceUuid = UuidBytes.ToBytes(MonFixture.Device(9)),
+            SizeBytes = MonFixture.NewOsd(9, "h0").SizeBytes,
+            CheckOnly = true,
+        };
+        ControlReply plan = _mon.Do(new() { OsdRemake = new() { Id = 0, Successor = successor } });
+        Assert.True(plan.Status is ControlStatus.StatusOk, plan.Text);
+        Assert.Equal(8u, plan.OsdRemakeResult.Moving);
+
+        _ = _mon.Do(new() { OsdMark = new() { Ids = { 0 } } });
+        Settle(_ => true);
+        Assert.Contains(_mon.Map.Pgs, IsOnOld);
+    }
+
     private static bool IsOnOld(PgInfo pg) => pg.Has(new OsdId(Old));
 
-    private void Settle(bool lacksMargins)
+    private void Settle(bool lacksMargins) => Settle(id => lacksMargins && id == Old);
+
+    private void Settle(Predicate<uint> lacksMargins)
     {
         for (int round = 0; round < 10; round++)
         {
@@ -51,7 +74,7 @@ public sealed class MonMarginTests
             foreach (OsdInfo osd in _mon.Map.Osds.FindAll(osd => osd.Up))
             {
                 OsdHeartbeatRequest beat = _mon.HeartbeatOf(osd.Id.Value);
-                beat.LacksMargins = lacksMargins && osd.Id.Value == Old;
+                beat.LacksMargins = lacksMargins(osd.Id.Value);
                 _ = _mon.Do(new() { OsdHeartbeat = beat });
             }
             _ = _mon.Tick();
