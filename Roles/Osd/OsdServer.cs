@@ -126,6 +126,8 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             OnRefused?.Invoke(refusal);
             return refusal;
         }
+        DiskClaim? claim = _options.Claim;
+        if (claim is not null) { await claim.TakeAsync(_seats[0].Device, label, AskForRecordAsync); }
         for (int i = 0; i < _seats.Count; i++)
         {
             OsdShard shard = _opening = new(i, _seats[i], _options, Identity, this, _log);
@@ -135,6 +137,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             _shards.Add(shard);
             _witness.Add(shard, shard.Copies);
         }
+        if (claim is not null) { await claim.ConfirmAsync(_seats[0].Device, label); }
         Spare = new SpareRoom(_seats[0].Device, label, _shards[0].Layout.LogBytes);
         uint line = _witness.HighestLine();
         if (_ownKey is not null) { await _ownKey.MakeAsync(); }
@@ -192,6 +195,19 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         string? text = !mons.IsConnected && mons.Refusal.Length > 0 ? RefusalText(Identity!, mons.Refusal) : null;
         mons.Stop();
         return text;
+    }
+
+    /// <returns>This OSD's record; null if no monitor sends a map soon.</returns>
+    private async ReactorTask<OsdInfo?> AskForRecordAsync()
+    {
+        const long PatienceNanos = 10 * Units.NanosPerSecond;
+        MonClient mons = new(Reactor, _seats[0].Transport, MonOptions(), Reactor.Prng.Fork());
+        mons.Start();
+        _ = await mons.WaitForGreetingAsync(PatienceNanos);
+        bool hasMap = mons.IsConnected && await mons.WaitForMapAsync(PatienceNanos);
+        OsdInfo? record = hasMap ? mons.Map.Osds.Find(osd => osd.Device == Identity!.Device) : null;
+        mons.Stop();
+        return record;
     }
 
     internal static string RefusalText(OsdIdentity self, string why) =>

@@ -1,15 +1,13 @@
 using System;
-using System.IO;
 using System.Text;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Storage.Device;
-using Microsoft.Win32.SafeHandles;
 
 namespace Fastblock.Storage.Label;
 
 /// <summary>A block in the label area that names the machine on which an OSD has last started. The kernel's locks do
-/// not reach a second machine that sees the disk. Its methods block. docs/internals/on-disk-format.md "Machine of an
-/// OSD".</summary>
+/// not reach a second machine that sees the disk. docs/internals/on-disk-format.md "Machine of an OSD".</summary>
 internal static class MachineMark
 {
     /// <summary>The bytes "FSTBHOST".</summary>
@@ -22,36 +20,35 @@ internal static class MachineMark
     private const int NameAt = 32;
     private const int NameBytes = 256;
 
-    /// <returns>Null if the OSD with this uuid has left no mark.</returns>
-    public static string? Read(UringFile file, Guid device)
+    /// <returns>Null if the OSD with this uuid has left no mark, or it cannot be read.</returns>
+    public static async ReactorTask<string?> ReadAsync(IBlockDevice device, Guid uuid)
     {
-        using SafeFileHandle handle = new(file.Fd, ownsHandle: false);
-        using AlignedMemory memory = new(HeaderBlock.BlockBytes);
-        Span<byte> block = memory.Span(0, HeaderBlock.BlockBytes);
-        try
-        {
-            _ = RandomAccess.Read(handle, block, OffsetBytes);
-        }
-        catch (IOException)
-        {
-            return null; // the next write repairs a bad sector
-        }
-        bool isValid = HeaderBlock.Check(block, Magic, out ushort version) is BlockState.Valid && version == Version;
-        return isValid && HeaderBlock.ReadGuid(block[DeviceAt..]) == device
-            ? Encoding.UTF8.GetString(block.Slice(NameAt, NameBytes).TrimEnd((byte)0)) : null;
+        using AlignedMemory block = new(HeaderBlock.BlockBytes);
+        Errno status = await block.Request(IoKind.Read, OffsetBytes, 0, HeaderBlock.BlockBytes).RunAsync(device);
+        return status is Errno.None ? NameIn(block.Span(0, HeaderBlock.BlockBytes), uuid) : null;
     }
 
     /// <summary>Writes the mark, durably.</summary>
-    public static void Write(UringFile file, Guid device, string machine)
+    public static async ReactorTask<Errno> WriteAsync(IBlockDevice device, Guid uuid, string machine)
     {
-        using SafeFileHandle handle = new(file.Fd, ownsHandle: false);
-        using AlignedMemory memory = new(HeaderBlock.BlockBytes);
-        Span<byte> block = memory.Span(0, HeaderBlock.BlockBytes);
+        using AlignedMemory block = new(HeaderBlock.BlockBytes);
+        Write(block.Span(0, HeaderBlock.BlockBytes), uuid, machine);
+        return await block.Request(IoKind.Write, OffsetBytes, 0, HeaderBlock.BlockBytes, durable: true)
+            .RunAsync(device);
+    }
+
+    private static string? NameIn(ReadOnlySpan<byte> block, Guid uuid)
+    {
+        bool isValid = HeaderBlock.Check(block, Magic, out ushort version) is BlockState.Valid && version == Version;
+        return isValid && HeaderBlock.ReadGuid(block[DeviceAt..]) == uuid
+            ? Encoding.UTF8.GetString(block.Slice(NameAt, NameBytes).TrimEnd((byte)0)) : null;
+    }
+
+    private static void Write(Span<byte> block, Guid uuid, string machine)
+    {
         block.Clear();
-        HeaderBlock.WriteGuid(block[DeviceAt..], device);
+        HeaderBlock.WriteGuid(block[DeviceAt..], uuid);
         _ = Encoding.UTF8.GetBytes(machine, block.Slice(NameAt, NameBytes));
         HeaderBlock.Seal(block, Magic, Version);
-        RandomAccess.Write(handle, block, OffsetBytes);
-        RandomAccess.FlushToDisk(handle);
     }
 }

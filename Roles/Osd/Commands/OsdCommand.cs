@@ -12,6 +12,7 @@ using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Sharing;
 using Fastblock.Roles.Shared.Access;
+using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
@@ -76,8 +77,7 @@ internal static class OsdCommand
 
     private static readonly Option<string?> HostOption = new("--host")
     {
-        Description = "Failure domain, when it is not the one that mkfs was told any more. Also lets the OSD start on "
-            + "a disk that another machine has used.",
+        Description = "Failure domain, when it is not the one that mkfs was told any more.",
         HelpName = "NAME",
     };
 
@@ -85,6 +85,12 @@ internal static class OsdCommand
     {
         Description = "Believe the monitors although their keys are new, until they have sent a map. Only after all "
             + "monitors were lost.",
+    };
+
+    private static readonly Option<bool> TakeDiskOption = new("--take-disk")
+    {
+        Description = "Start on a disk that another machine has used last, also without monitors. Give it once, and "
+            + "only if that machine cannot run the OSD.",
     };
 
     private static readonly Option<bool> GrowOption = new("--grow")
@@ -100,7 +106,7 @@ internal static class OsdCommand
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd --device /dev/nvme1n1 --core-mask 0x3 --public-address 10.0.0.11:7400");
         foreach (Option option in (Option[])[DeviceOption, CoreMaskOption, SharedOption, AloneOption, FallbackOption,
-            PublicOption, ClusterOption, MetricsOption, HostOption, NewMonitorsOption, GrowOption,
+            PublicOption, ClusterOption, MetricsOption, HostOption, NewMonitorsOption, TakeDiskOption, GrowOption,
             DeviceFile.NoIommuOption])
         {
             osd.Options.Add(option);
@@ -120,6 +126,7 @@ internal static class OsdCommand
         // The process stays, so a restart needs nothing of the program that has started the OSD.
         List<string> arguments = OwnProgram.ReadArguments();
         Remove(arguments, NewMonitorsOption);
+        Remove(arguments, TakeDiskOption);
         Remove(arguments, GrowOption);
         ServiceManager.SetWatchdog(isOn: false);
         OwnProgram.CloseFilesAtStart();
@@ -193,8 +200,12 @@ internal static class OsdCommand
             Reactors = Math.Max(1, BitOperations.PopCount(mask)),
             AllowsNoIommu = parsed.GetValue(DeviceFile.NoIommuOption),
         });
-        if (opened.Disk is { } disk) { DiskClaim.Take(disk, config, isHostGiven: options.Host.Length > 0); }
-        options = options with { IsOnBlockDevice = opened.Disk is not null };
+        if (opened.IsBlockDevice)
+        {
+            string? host = parsed.GetValue(HostOption) ?? JoinedHostOf(config);
+            DiskClaim claim = new(HostName.Full, host, parsed.GetValue(TakeDiskOption));
+            options = options with { IsOnBlockDevice = true, Claim = claim };
+        }
         OsdMkfs.Registered? format = opened.IsMemory
             ? Register(parsed, opened, parsed.GetValue(HostOption) ?? HostName.Full) : null;
         using ServerProcess process = new(new ServerProcessOptions
@@ -208,6 +219,21 @@ internal static class OsdCommand
         hosted?.Attach(process, reload);
         return Serve(process, options, opened, format, metrics, reload, parsed, hosted) is ExitCode.Ok
             && process.IsRestarting ? OsdEnd.Grow : OsdEnd.Exit;
+    }
+
+    /// <returns>The name under which this machine has joined; null if no key beside its configuration tells.</returns>
+    private static string? JoinedHostOf(FastblockConfig config)
+    {
+        if (Path.GetDirectoryName(config.Cluster.KeyPlaces?.ConfigFile) is not { } folder) { return null; }
+        string key = Path.Combine(folder, KeyPlaces.HostFileName);
+        try
+        {
+            return File.Exists(key) ? HostClients.HostOf(KeyReader.Read(key, out _).Name) : null;
+        }
+        catch (OperatorException)
+        {
+            return null; // an OSD needs no such key
+        }
     }
 
     private static OsdDevice Open(string device, bool shares, DeviceAccess access)

@@ -32,8 +32,8 @@ internal sealed class OsdDevice : IDisposable
     /// <summary>Kind of the device, for the log: it decides how fast the log can be.</summary>
     public string Kind => _file?.Kind ?? "memory";
 
-    /// <summary>The block device; null for a file, memory, or a disk of SPDK.</summary>
-    public UringFile? Disk => _file is UringFile { IsBlockDevice: true } disk ? disk : null;
+    /// <summary>False for a file, memory, or a disk of SPDK.</summary>
+    public bool IsBlockDevice => _file is UringFile { IsBlockDevice: true };
 
     public long SizeBytes => _file?.SizeBytes ?? _memoryBytes;
 

@@ -40,6 +40,9 @@ internal sealed record OsdOptions
     /// <summary>True on a block device, which other programs of the machine search for their signatures.</summary>
     public bool IsOnBlockDevice { get; init; }
 
+    /// <summary>Null = the device's own lock keeps other machines out.</summary>
+    public DiskClaim? Claim { get; init; }
+
     /// <summary>Class that the disk seems to have. It counts unless the OSD has one.</summary>
     public string DeviceClass { get; init; } = "";
 

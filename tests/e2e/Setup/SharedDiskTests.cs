@@ -9,7 +9,7 @@ using Xunit;
 namespace Fastblock.Tests.E2e.Setup;
 
 /// <summary>Goal: an OSD starts on another machine only after 'osd move'. Method: two loop devices on one file share no
-/// lock, and a namespace gives the second machine its name.</summary>
+/// lock, and a namespace gives the second machine its name. That machine has no key but the OSD's.</summary>
 [Collection(E2eCollection.Name)]
 public sealed class SharedDiskTests
 {
@@ -26,18 +26,20 @@ public sealed class SharedDiskTests
         string config = folder.File("other.toml");
         File.WriteAllText(config, $"[cluster]\nmons = [\"{host.Address}:7300\"]\n");
         string[] onOther = ["unshare", "--uts", "sh", "-c", "hostname other && exec \"$@\"", "sh", Binary.Path, "osd",
-            "--device", twin.Path, "--config", config, "--public-address", $"{host.Address}:0", "--key"];
-        host.Program([.. onOther, host.Files.AdminKey]).Refused(5, "It still runs there");
+            "--device", twin.Path, "--config", config, "--public-address", $"{host.Address}:0"];
+        host.Program(onOther).Refused(5, "It still runs there");
+        host.Program([.. onOther, "--take-disk"]).Refused(1, "It still runs there");
 
         DetachedServers servers = new(host.Files, "h1");
         servers.Stop(Server.Osd(0));
         AwaitOsd(host, "down");
-        host.Program([.. onOther, host.Files.AdminKey]).Refused(5, "'fastblock osd move 0 --host other'");
-        host.Program([.. onOther, "none"]).Refused(7, "could not be asked");
+        host.Program(onOther).Refused(5, "'fastblock osd move 0 --host other'");
+        host.Program([.. onOther, "--host", "third"]).Refused(5, "'fastblock osd move 0 --host third'");
+        host.Program([.. onOther, "--mon", $"{host.Address}:7399"]).Refused(7, "--take-disk");
 
         _ = host.Cli("osd", "move", "0", "--host", "other").Ok();
         string[] enter = net.Enter("h1");
-        using Process moved = Shell.Start(enter[0], [.. enter[1..], .. onOther, host.Files.AdminKey]);
+        using Process moved = Shell.Start(enter[0], [.. enter[1..], .. onOther]);
         AwaitOsd(host, "up");
         host.Cli("osd", "--device", disk.Path).Refused(5, "osd.0 on other");
     }

@@ -1,5 +1,5 @@
 using System;
-using Fastblock.Roles.Osd.Commands;
+using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 using Xunit;
@@ -23,19 +23,19 @@ public sealed class DiskClaimTests
         object expected)
     {
         OsdInfo? osd = runsOn is null ? null : new OsdInfo { RunsOn = runsOn, Host = host, Up = isUp };
-        Assert.Equal(expected, Judge(marked, osd, isHostGiven: false));
+        Assert.Equal(expected, Judge(marked, osd, isForced: false));
     }
 
     [Fact]
     public void The_option_overrides_all_but_a_running_osd()
     {
-        Assert.Equal(ExitCode.Ok, Judge("a", null, isHostGiven: true));
-        Assert.Equal(ExitCode.Failed, Judge("a", new OsdInfo { RunsOn = "a", Up = true }, isHostGiven: true));
+        Assert.Equal(ExitCode.Ok, Judge("a", null, isForced: true));
+        Assert.Equal(ExitCode.Failed, Judge("a", new OsdInfo { RunsOn = "a", Up = true }, isForced: true));
     }
 
-    private static ExitCode Judge(string? marked, OsdInfo? osd, bool isHostGiven)
+    private static ExitCode Judge(string? marked, OsdInfo? osd, bool isForced)
     {
-        DiskClaim claim = new("b.example", "second", isHostGiven);
+        DiskClaim claim = new("b.example", "second", isForced);
         Exception? refusal = Record.Exception(() => claim.Require(3, marked, osd));
         return refusal is null ? ExitCode.Ok : Assert.IsType<OperatorException>(refusal).Code;
     }

@@ -1,0 +1,75 @@
+using System;
+using Fastblock.Native.Base;
+using Fastblock.Native.Linux;
+using Fastblock.Native.Reactor;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Errors;
+using Fastblock.Storage.Device;
+using Fastblock.Storage.Label;
+
+namespace Fastblock.Roles.Osd.Settings;
+
+/// <summary>Keeps an OSD off a disk that another machine uses, before it opens its shards (docs/design/devices.md,
+/// "Disks that two machines see"). Refusals are <see cref="OperatorException"/>s.</summary>
+/// <param name="Machine">Full name of this machine.</param>
+/// <param name="Host">Its name in the cluster, by --host or its host's key; null = it has no other.</param>
+/// <param name="IsForced">True if the operator vouches that no other machine runs the OSD.</param>
+internal sealed record DiskClaim(string Machine, string? Host, bool IsForced)
+{
+    /// <summary>Marks the disk as this machine's.</summary>
+    /// <param name="ask">Gets the OSD's record from the monitors; null = they do not tell.</param>
+    public async ReactorTask TakeAsync(IBlockDevice device, DeviceLabel label, Func<ReactorTask<OsdInfo?>> ask)
+    {
+        string? marked = await MachineMark.ReadAsync(device, label.Device);
+        if (marked == Machine) { return; }
+        Require(label.NodeId, marked, await ask());
+        // Another machine may have come first while the monitors were asked.
+        string? now = await MachineMark.ReadAsync(device, label.Device);
+        if (now is not null && now != marked) { throw Overtaken(label.NodeId, now); }
+        Errno status = await MachineMark.WriteAsync(device, label.Device, Machine);
+        if (status is not Errno.None) { throw OperatorException.FromErrno(status, "osd: the disk cannot be written"); }
+    }
+
+    /// <summary>Ends a start during which another machine has taken the disk. The monitors list an OSD as down until it
+    /// has replayed its log.</summary>
+    public async ReactorTask ConfirmAsync(IBlockDevice device, DeviceLabel label)
+    {
+        string? marked = await MachineMark.ReadAsync(device, label.Device);
+        if (marked is not null && marked != Machine) { throw Overtaken(label.NodeId, marked); }
+    }
+
+    /// <summary>Throws unless this machine may take a disk that it has not marked.</summary>
+    /// <param name="marked">Machine that has marked it; null = none has.</param>
+    /// <param name="osd">Null = the monitors do not tell.</param>
+    public void Require(uint id, string? marked, OsdInfo? osd)
+    {
+        string former = marked ?? LastMachineOf(osd);
+        if (former.Length == 0 || former == Machine) { return; }
+        string refusal = RefusalOf(id, former), move = $"'fastblock osd move {id} --host {Host ?? Machine}'";
+        if (osd is null)
+        {
+            if (IsForced) { return; }
+            throw new OperatorException(ExitCode.NoConnection, $"{refusal}. The monitors could not be asked whether "
+                + "it has moved. If no other machine runs it, start it once with --take-disk");
+        }
+        bool isMoved = IsForced || osd.Host == Host || HostName.IsNameOf(osd.Host, Machine);
+        if (osd.Up && osd.RunsOn != Machine)
+        {
+            // After a quick move or a new name, the monitors soon take it for down. Units retry after this exit code.
+            throw new OperatorException(isMoved ? ExitCode.Failed : ExitCode.WrongState,
+                $"{refusal}. It still runs there. If it is to move, stop it, and run {move}");
+        }
+        if (isMoved) { return; }
+        throw new OperatorException(ExitCode.WrongState,
+            $"{refusal}. If it has moved here, run {move}, and start it again");
+    }
+
+    private static string RefusalOf(uint id, string machine) =>
+        $"osd: this is the disk of osd.{id} on {machine}, and two OSDs on one disk destroy its data";
+
+    private static OperatorException Overtaken(uint id, string machine) =>
+        new(ExitCode.WrongState, $"{RefusalOf(id, machine)}. That machine has taken it during this start");
+
+    private static string LastMachineOf(OsdInfo? osd) =>
+        osd is { RunsOn.Length: > 0 } ? osd.RunsOn : osd?.PlacedOn ?? "";
+}
