@@ -48,6 +48,9 @@ my @holds;
 # The volume that Proxmox is about to copy: its image, its storage, and the time when Proxmox said so.
 my %copied;
 
+# The storages that are active without a claim, since their pools are over a quota.
+my %unclaimed;
+
 push @PVE::Storage::Plugin::SHARED_STORAGE, 'fastblock';
 
 # ---- Names
@@ -182,10 +185,14 @@ sub claim ($storeid, $scfg) {
     my ($spec, $own) = (claim_spec($scfg), claimant($storeid));
     my $holder = holder($storeid, $scfg);
     if (!defined $holder) {
-        fastblock($storeid, ['image', 'create', $spec, '--size', '4K', '--label', "$CLAIM_LABEL=$own"],
-            allow => ['exists']);
+        my @create = ('image', 'create', $spec, '--size', '4K', '--label', "$CLAIM_LABEL=$own");
+        fastblock($storeid, \@create, allow => [qw(exists quota_exceeded no_space)]);
+        # Guests must start although the pool takes no further image.
+        $unclaimed{$storeid} = !info($storeid, $spec, 'no_image');
+        return if $unclaimed{$storeid};
         $holder = holder($storeid, $scfg) // 'without a name';
     }
+    delete $unclaimed{$storeid};
     return if $holder eq $own;
     die "fastblock: the storage $holder uses this pool and prefix, and removing a guest could delete its disks: add "
         . "this storage with another --pool or --fastblock-prefix. If that storage is gone, take its disks over "
@@ -625,6 +632,11 @@ sub alloc_image ($class, $storeid, $scfg, $vmid, $format, $wanted, $kib, @) {
 
 sub free_image ($class, $storeid, $scfg, $volname, @) {
     my $spec = spec_of($scfg, $volname);
+    claim($storeid, $scfg) if $unclaimed{$storeid};
+    if ($unclaimed{$storeid}) {
+        die "fastblock: $spec may belong to another Proxmox cluster, since the pool has no room for this storage's "
+            . "claim: raise the pool's quota, or make room with 'fastblock image rm'\n";
+    }
     my $image = info($storeid, $spec, 'no_image');
     vacate($storeid, $spec, $image);
     return if !$image;

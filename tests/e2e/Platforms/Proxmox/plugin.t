@@ -78,6 +78,10 @@ sub two_clusters () {
     $PLUGIN->alloc_image('two', $scfg, 100, 'raw', undef, 4);
     admin(qw(image rm vol/two.proxmox-storage));    # as with an older plug-in
     refuses(qr/may belong to another Proxmox cluster/, $add_elsewhere);
+    admin(qw(pool set vol --max-provisioned 1M));    # the disk of the dead writer has that size
+    ok($PLUGIN->activate_storage('two', $scfg), 'a storage whose pool has no room for a claim is active');
+    refuses(qr/raise the pool's quota/, sub { $PLUGIN->free_image('two', $scfg, 'vm-100-disk-0') });
+    admin(qw(pool set vol --max-provisioned 0));
     ok($PLUGIN->activate_storage('two', $scfg), 'a storage that exists claims its disks');
     $elsewhere->('on_update_hook', keyring => $key);
     my ($remedy) = eval { $elsewhere->('activate_storage') } ? () : $@ =~ /'fastblock (image label .*)'/;
