@@ -53,6 +53,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc")]
     public static partial uint geteuid();
 
+    [LibraryImport("libc")]
+    public static partial uint getegid();
+
     /// <param name="handler">0 = the default.</param>
     /// <returns>The handler before.</returns>
     [LibraryImport("libc", SetLastError = true)]

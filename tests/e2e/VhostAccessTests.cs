@@ -14,6 +14,7 @@ public sealed class VhostAccessTests
         string group = Shell.Run("id", "--group").Ok().Output.Trim();
         Assert.Equal($"600 {group}", AccessUnder("000"));
         Assert.Equal($"660 {group}", AccessUnder("077", "--socket-group", group));
+        Assert.Equal($"660 {group}", AccessUnder("077", "--socket-group", "."));
         Shell.Fastblock("vhost", "--socket-group", "no-such-group").Refused(2, "has no group");
 
         string AccessUnder(string umask, params string[] options)

@@ -48,7 +48,7 @@ internal static class VhostCommand
         Option<string?> group = new("--socket-group")
         {
             Description = "Let this group, such as that of QEMU, use the disks' sockets, too. Otherwise only root and "
-                + "this user may.",
+                + "this user may. A dot stands for the server's own group.",
             HelpName = "GROUP",
         };
         ManualCommand vhost = new("vhost",
@@ -78,8 +78,12 @@ internal static class VhostCommand
         });
     }
 
-    private static uint GroupOf(string name) => UserGroups.IdOf(name)
-        ?? throw new OperatorException(ExitCode.Usage, $"--socket-group: this machine has no group '{name}'");
+    private static uint GroupOf(string name)
+    {
+        if (name == ".") { return Libc.getegid(); }
+        return UserGroups.IdOf(name)
+            ?? throw new OperatorException(ExitCode.Usage, $"--socket-group: this machine has no group '{name}'");
+    }
 
     internal static string FolderOf(ParseResult parsed) =>
         Path.GetFullPath(parsed.GetValue(Folder) ?? CommonOptions.ConfigOf(parsed).Vhost.SocketDir);
