@@ -37,7 +37,8 @@ internal sealed class NodeServers(HostLayout files, string node, Log log)
         if (hold is null) { return "stopped servers start when the command that changes this node has ended"; }
         _pauseMillis = Math.Clamp(2 * _pauseMillis, PauseMinMillis, PauseMaxMillis);
         _dueMillis = Environment.TickCount64 + _pauseMillis;
-        if (HostMetrics.Secure(files) is { } advice) { log.Info(advice); }
+        // The servers start even if that fails.
+        if (NodeLoop.TroubleOf(SecureMetrics) is { } why) { log.Warn($"the metrics get no new certificate: {why}"); }
         List<Server> stopped = Stopped();
         if (stopped.Remove(Server.Mon)) { Start(Server.Mon); }
         List<Server> lost = Locate(stopped.FindAll(server => server.IsOsd), out _trouble);
@@ -78,6 +79,13 @@ internal sealed class NodeServers(HostLayout files, string node, Log log)
         return why;
 
         bool IsIts(DeviceLabel? label) => label is not null && label.Cluster == cluster && label.NodeId == osd.Id;
+    }
+
+    /// <returns>Null, since only an exception is a trouble.</returns>
+    private string? SecureMetrics()
+    {
+        if (HostMetrics.Secure(files) is { } advice) { log.Info(advice); }
+        return null;
     }
 
     private IDisposable? TryLock()

@@ -63,7 +63,9 @@ internal sealed class RollingRestart(ThisHost host)
                 + (_servers is SystemdServers ? " as a unit of the package"
                     : " that 'fastblock init' or 'join' has made"));
         }
-        if (HostMetrics.Secure(host.Files) is { } advice) { ClusterCalls.Tell(advice); }
+        // Otherwise the configuration stays as it is until nothing can be refused any more.
+        bool securesAtOnce = isForced || running.Count == 0;
+        if (securesAtOnce) { _ = SecureMetrics(); }
         Resume();
         // They need no turn, and the cluster may need them.
         if (stopped.Contains(Server.Mon)) { _servers.Start(Server.Mon); }
@@ -117,13 +119,28 @@ internal sealed class RollingRestart(ThisHost host)
                 UpgradeCheck.Require(Cluster.Ask(new ControlRequest { Versions = new() }).VersionsResult);
                 MarkedSnapshots.RequireNone(Cluster.Read(MarkedSnapshots.FindOpenAsync));
             }
+            if (!securesAtOnce && SecureMetrics())
+            {
+                Resume();
+                // Those that have started before lack the new setting, too.
+                due = [.. running.Union(stopped).Except(failed)];
+                due.Sort(Server.Compare);
+            }
             using RestartTurn turn = new(Cluster, Name, Guid.Parse(_notes["HOLDER"]));
             if (due.Count > 0) { Cluster.Until("the turn", turn.WhyNotAsync); }
             foreach (Server server in due) { Restart(server, turn); }
         }
         _notes.Delete();
-        return failed.Count == 0 ? [.. stopped, .. due] : throw new OperatorException(ExitCode.Failed,
+        return failed.Count == 0 ? [.. stopped.Union(due)] : throw new OperatorException(ExitCode.Failed,
             $"restart: all is done but the start of {string.Join(", ", failed.ConvertAll(server => server.Name))}");
+    }
+
+    /// <returns>True if the configuration has changed.</returns>
+    private bool SecureMetrics()
+    {
+        if (HostMetrics.Secure(host.Files) is not { } advice) { return false; }
+        ClusterCalls.Tell(advice);
+        return true;
     }
 
     /// <summary>True for an OSD or monitor that was removed, or is newer than restored monitors. It will not come
