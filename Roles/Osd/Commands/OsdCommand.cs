@@ -344,7 +344,16 @@ internal static class OsdCommand
             await OsdMkfs.FormatAsync(reactor, device.On(reactor), format);
             device.Populate();
         }
-        return await server.StartAsync();
+        try
+        {
+            return await server.StartAsync();
+        }
+        catch (OperatorException refusal)
+        {
+            // The exit code decides whether a unit tries again.
+            process.Refuse(refusal.Message, refusal.Code);
+            return refusal.Message;
+        }
     }
 
     private static async ReactorTask<ControlReply> GrowAsync(Reactor reactor, OsdGrowRequest request,
