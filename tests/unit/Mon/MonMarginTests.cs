@@ -47,12 +47,8 @@ public sealed class MonMarginTests
     {
         Settle(_ => true);
         Assert.DoesNotContain(_mon.Map.Pgs, IsOnOld);
-        OsdNewRequest successor = new()
-        {
-            DeviceUuid = UuidBytes.ToBytes(MonFixture.Device(9)),
-            SizeBytes = MonFixture.NewOsd(9, "h0").SizeBytes,
-            CheckOnly = true,
-        };
+        OsdNewRequest successor = MonFixture.NewOsd(9, "");
+        successor.CheckOnly = true;
         ControlReply plan = _mon.Do(new() { OsdRemake = new() { Id = 0, Successor = successor } });
         Assert.True(plan.Status is ControlStatus.StatusOk, plan.Text);
         Assert.Equal(8u, plan.OsdRemakeResult.Moving);
