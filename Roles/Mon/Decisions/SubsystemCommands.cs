@@ -138,8 +138,9 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         bool isSizeAssumed = !added.HasLargeBlocks && !request.SmallBlocks;
         if (isSizeAssumed && numbers.HasHadAnywhere(added with { HasLargeBlocks = true }))
         {
-            return WrongState($"it has had blocks of 4096 bytes in subsystem {NameOf(subsystem.Nqn)}, on which its "
-                + "partition table may depend: give --block-size 4096, or 512");
+            return WrongState($"it has had blocks of 4096 bytes in subsystem {NameOf(subsystem.Nqn)}, so no size "
+                + "is assumed: give --block-size with the size for which it is partitioned (to ask for 512, the "
+                + "command or gateway must run 0.5.0)");
         }
         if (added.Nsid > 0 && !numbers.MayHave(added))
         {

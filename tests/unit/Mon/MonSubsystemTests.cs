@@ -161,7 +161,7 @@ public sealed class MonSubsystemTests
         ImageSpec image = ImageSpec.Parse("vol/x");
         _ = _mon.Do(VolumeAddition.RequestOf("db", image, 0, hasLargeBlocks: true));
         _ = Take("x");
-        Refused(Add("x"), ControlStatus.StatusWrongState, "--block-size 4096");
+        Refused(Add("x"), ControlStatus.StatusWrongState, "give --block-size");
         ControlRequest small = VolumeAddition.RequestOf("db", image, 0, hasLargeBlocks: false);
         small.NamespaceAdd.SmallBlocks = true;
         _ = _mon.Do(small);
