@@ -430,14 +430,26 @@ sub settle_order ($storeid, $spec, $volname, $own) {
     return $is_old;
 }
 
+# QEMU shows its guest 512-byte sectors, and so no partitions, unless its arguments say otherwise. A plug-in cannot set
+# those. Containers use the device itself, and a backup only copies its bytes.
+sub refuse_wrong_sectors ($storeid, $spec, $volname) {
+    my $volid = volid_pattern($storeid, parts_of($volname)->{name});
+    my %guests = users_on(PVE::INotify::nodename(), $storeid, $volname);
+    for my $vmid (sort keys %guests) {
+        my $text = $guests{$vmid};
+        my ($disk) = $text =~ /^((?:scsi|virtio|sata|ide)\d+): (?:.*[\ ,=])? $volid (?:,|$)/mx or next;
+        next if $text =~ /^lock: *backup$/m || $text =~ /^args:.*\bdevice\.$disk\.logical_block_size=4096\b/m;
+        die "fastblock: $spec has sectors of 4096 bytes, which guest $vmid would not see. It must be a SCSI or VirtIO "
+            . "disk, and the guest's 'args' (see 'qm set $vmid --args') must have '-set "
+            . "device.$disk.logical_block_size=4096 -set device.$disk.physical_block_size=4096'\n";
+    }
+    return;
+}
+
 # Returns the option of 'map' for a guest's disk. Dies if a write here would take the disk from another guest.
 sub way_to_write ($storeid, $spec, $volname) {
     my $image = info($storeid, $spec);
-    # QEMU would show the guest 512 bytes, and so no partitions. A plug-in cannot set the options of a guest's disk.
-    if (($image->{sector_bytes} // 512) == 4096 && ($image->{labels}{'guest.sector-size'} // '') ne '4096') {
-        die "fastblock: $spec has sectors of 4096 bytes: give the guest's disk logical_block_size=4096 and "
-            . "physical_block_size=4096, then run 'fastblock image label $spec guest.sector-size=4096'\n";
-    }
+    refuse_wrong_sectors($storeid, $spec, $volname) if ($image->{sector_bytes} // 512) == 4096;
     if ($image->{max_writers} > 1) {
         my @writing = grep { $_->{mode} ne 'read-only' } $image->{attachments}->@*;
         return '--shared' if @writing < $image->{max_writers} && !any { $_->{mode} ne 'shared' } @writing;

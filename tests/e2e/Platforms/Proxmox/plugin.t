@@ -300,11 +300,22 @@ sub two_starts () {
 sub large_sectors () {
     my ($volid, $spec) = ('fb:vm-139-disk-7', 'vol/vm-139-disk-7');
     admin('image', 'create', $spec, '--size', '1M', '--sector-size', '4096');
-    refuses(qr/logical_block_size=4096/, activate_volumes => [$volid]);
-    admin('image', 'label', $spec, 'guest.sector-size=4096');
-    pve(activate_volumes => [$volid]);
-    ok(is_mapped($volid), 'the label admits it');
-    pve(deactivate_volumes => [$volid]);
+    my $arguments = 'args: -set device.scsi1.logical_block_size=4096 -set device.scsi1.physical_block_size=4096';
+    guest(139, 'a', $arguments, "scsi2: $volid,size=1M");
+    refuses(qr/device\.scsi2\.logical_block_size=4096/, activate_volumes => [$volid]);
+    my %admitted = (
+        'a guest with the arguments' => [$arguments, "scsi1: $volid,size=1M"],
+        'a container' => ["mp0: $volid,mp=/data"],
+        'a backup' => ['lock: backup', "scsi1: $volid"],
+        'an unused disk' => ["unused0: $volid"],
+    );
+    for my $user (sort keys %admitted) {
+        guest(139, 'a', $admitted{$user}->@*);
+        pve(activate_volumes => [$volid]);
+        ok(is_mapped($volid), "$user gets it");
+        pve(deactivate_volumes => [$volid]);
+    }
+    guest(139, 'a');
     return pve(vdisk_free => $volid);
 }
 
