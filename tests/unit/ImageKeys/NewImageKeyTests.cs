@@ -137,11 +137,24 @@ public sealed class NewImageKeyTests : IDisposable
     }
 
     [Fact]
+    public void A_retry_does_not_succeed_while_a_slot_of_the_old_program_may_be_left()
+    {
+        Script("program", "cat");
+        Put("program", "program");
+        Script("program", "echo >>$0.runs; test $(wc -l <$0.runs) -eq 1 && cat");
+        Assert.Equal(0u, Change("program", "c", isRotation: true));
+        Assert.Contains("key 2 stays", _failure, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Permission, Refusal("program", "c"));
+    }
+
+    [Fact]
     public void An_old_program_that_opens_the_new_slot_fails_the_command()
     {
         Script("program", "cat");
         Script("next", "cat");
         Put("program");
+        Assert.Equal(0u, Change("program", "next", isRotation: true));
+        Assert.Contains("opens the new key", _failure, StringComparison.Ordinal);
         Assert.Equal(0u, Change("program", "next", isRotation: true));
         Assert.Contains("opens the new key", _failure, StringComparison.Ordinal);
     }
