@@ -24,6 +24,9 @@ internal static class StatusPage
     /// <summary>Bytes of problems after which further ones come without details.</summary>
     private const int DetailBytesMax = 10_000;
 
+    /// <summary>The same for notes, which matter less. The advice of all codes must fit beside the details.</summary>
+    private const int NoteDetailBytesMax = 4_000;
+
     /// <param name="ageMillis">Age of the overview.</param>
     /// <param name="wallMillis">The present time.</param>
     /// <param name="hour">Samples of the <see cref="LoadHistory"/>.</param>
@@ -145,8 +148,9 @@ internal static class StatusPage
             };
             _ = html.Append(CultureInfo.InvariantCulture, $"<div class=\"item {style}\"><h3>{Html.Of(item.Summary)} "
                 + $"<small>{word} {Html.Of(item.Code)}</small></h3><ul>");
+            int bytesMax = item.Level is HealthLevel.HealthOk ? NoteDetailBytesMax : DetailBytesMax;
             int shown = 0;
-            for (; shown < Math.Min(item.Details.Count, DetailsShown) && html.Length < DetailBytesMax; shown++)
+            for (; shown < Math.Min(item.Details.Count, DetailsShown) && html.Length < bytesMax; shown++)
             {
                 _ = html.Append("<li>").Append(Html.Of(item.Details[shown], charsMax: 200)).Append("</li>");
             }
