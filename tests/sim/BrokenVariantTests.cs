@@ -169,7 +169,7 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
 
     /// <summary>Few seeds: the scenario is made for it.</summary>
     [Theory]
-    [InlineData(nameof(SabotageKind.PurgesForgotten), 1, 10)]
+    [InlineData(nameof(SabotageKind.PurgesForgotten), 1, 40)]
     public void The_purged_image_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("purged", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 

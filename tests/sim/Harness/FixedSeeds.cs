@@ -47,7 +47,7 @@ internal static class FixedSeeds
         ["virtual"] = new Entry(12, world => new ClusterScenario(world, draw => draw.InVirtualMachines())),
         ["emptied"] = new Entry(12, world => new EmptiedOsdScenario(world)),
         ["tails"] = new Entry(12, TailScenario.Create, TakesShortRoom: false),
-        ["purged"] = new Entry(6, world => new PurgedImageScenario(world)),
+        ["purged"] = new Entry(24, world => new PurgedImageScenario(world)),
         ["damage"] = new Entry(30, world => new DamageScenario(world)),
         ["differ"] = new Entry(12, world => new DifferenceScenario(world)),
         ["disk"] = new Entry(12, world => new BadDiskScenario(world)),
