@@ -35,10 +35,4 @@ public sealed class LinkSeedTests
     [InlineData(nameof(SabotageKind.LostLinkToldOnce), 1)]
     public void The_scenario_notices(string kind, ulong first) =>
         Assert.NotNull(FixedSeeds.FindBug("stalls", Enum.Parse<SabotageKind>(kind), first, first + 60, step: 6));
-
-    /// <summary>It needs several PGs without an entry when the closed log opens. About one in forty of these seeds has
-    /// them, and any change of timing moves them, so the range is wide.</summary>
-    [Fact]
-    public void The_scenario_notices_a_stalled_PG_that_is_trusted_again() =>
-        Assert.NotNull(FixedSeeds.FindBug("stalls", SabotageKind.StalledPgTrustedAgain, 6, 3000, step: 6));
 }

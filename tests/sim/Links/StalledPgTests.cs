@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
@@ -101,6 +102,40 @@ public sealed class StalledPgTests
     [Fact]
     public void Too_little_patience_is_noticed() => Defect.MustBeNoticed(SabotageKind.MissedBatchTakenForStall,
         "is given up", A_write_that_waits_a_little_more_than_twice_as_long_as_usual_is_no_stall);
+
+    /// <summary>A closed log stalls a PG that has no entry. Here the write that is given up waits for a merge instead.
+    /// </summary>
+    [Fact]
+    public void A_PG_that_has_stalled_without_an_entry_tries_one_write_before_it_takes_more()
+    {
+        using OnePg pg = new(4);
+        Assert.Equal(DataStatus.Ok, pg.Ask(2, shard => pg.Client.WriteBlocks(shard, sequence: 1, blocks: 1)));
+        pg.World.RunFor(5000 * Milli);
+        HangFollowers(pg, true);
+        ulong last = OnePg.GroupOn(pg.Leader).LastIndex.Value;
+        pg.Do(pg.Leader, shard =>
+        {
+            pg.Client.Write(shard, sequence: 2, Units.SectorBytes, tag: 3);
+            pg.Client.WriteBlocks(shard, sequence: 3, blocks: 1);
+            Assert.Equal(last, OnePg.GroupOn(pg.Leader).LastIndex.Value);
+            shard.Pgs.Single().Writes.GiveUp();
+        });
+        pg.Until("the merge is proposed", () => OnePg.GroupOn(pg.Leader).LastIndex.Value > last);
+        Assert.Equal(DataStatus.Again, pg.Client.Answers[4]);
+
+        pg.Do(pg.Leader, shard => pg.Client.WriteBlocks(shard, sequence: 4, blocks: 1, firstBlock: 1));
+        Assert.True(pg.Client.Answers.ContainsKey(5), "a second write is taken before the first has committed");
+        Assert.Equal(DataStatus.Again, pg.Client.Answers[5]);
+
+        HangFollowers(pg, false);
+        pg.Until("the first write commits", () => pg.Client.Answers.ContainsKey(3));
+        Assert.Equal(DataStatus.Ok, pg.Ask(6, shard => pg.Client.WriteBlocks(shard, sequence: 5, blocks: 1)));
+    }
+
+    [Fact]
+    public void A_stalled_PG_that_is_trusted_again_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.StalledPgTrustedAgain, "a second write is taken",
+            A_PG_that_has_stalled_without_an_entry_tries_one_write_before_it_takes_more);
 
     private static void HangFollowers(OnePg pg, bool isHung)
     {
