@@ -770,6 +770,9 @@ internal enum SabotageKind
     /// <summary>A gateway reads the inherited blocks of a clone's snapshot without asking the clone's PG.</summary>
     WithdrawnCloneInherits,
 
+    /// <summary>A reservation for exclusive access succeeds before the PGs have logged its epoch.</summary>
+    ReservationSparesReads,
+
     /// <summary>The monitors take no configuration from replicas that the map does not name.</summary>
     MovesForgotten,
 

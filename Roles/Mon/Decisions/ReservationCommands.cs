@@ -42,6 +42,8 @@ internal sealed class ReservationCommands(MonFacts facts)
         if (ReferenceEquals(after, now)) { return Answer(reply); }
         MonChanges changes = new(facts.Store);
         changes.Put(after);
+        // Other gateways read without the owner. OSDs then refuse those that have missed this change.
+        if (after.TakesReadsFrom(now)) { changes.Put(image with { WithdrawnAt = facts.Store.Revision + 1 }); }
         return Do(changes, reply);
     }
 }

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.FrontEnd;
 using Fastblock.Roles.Client.Images;
+using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Roles.Nvmf.Target;
@@ -89,6 +90,16 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
             & ReservationInfo.TryRead(result.Record ?? new ReservationRecord(), new Epoch(reply.Revision),
                 out ReservationInfo now);
         return (status, isKnown ? now : null);
+    }
+
+    public async ReactorTask<bool> FenceReadsAsync(ImageId image, Epoch epoch)
+    {
+        long deadline = cores[0].Reactor.NowNanos + OpenNanos;
+        if (!await mon.WaitForEpochAsync(epoch, OpenNanos)) { return false; }
+        bool canLog = mon.Map.Cluster!.HasOwnLevel;
+        if (!canLog || !mon.Map.TryGetImage(image, out ImageInfo? info) || info.WithdrawnAt == 0) { return true; }
+        ReadFence fence = new() { Image = image.Value, Epoch = info.WithdrawnAt };
+        return (await PgFence.TellAsync(cores[0].Links, fence, deadline)).Status is ControlStatus.StatusOk;
     }
 
     private static ReservationAction? ActionOf(ReservationChange change) => (change.Opcode, change.Options & 7) switch

@@ -2,6 +2,7 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Nvmf.Pages;
+using Fastblock.Roles.Nvmf.Wire;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Nvmf.Target;
@@ -13,7 +14,7 @@ internal sealed partial class Gateway
     private const int NoticesMax = 255;
 
     /// <summary>Changes a reservation for a host. When it ends, no host that has lost its right has a write in
-    /// flight.</summary>
+    /// flight, or can begin a read at any gateway.</summary>
     public async ReactorTask ReserveAsync(NamespaceView view, ReservationChange change, Action<ushort> onDone)
     {
         GatewayVolume volume = view.Volume;
@@ -23,6 +24,13 @@ internal sealed partial class Gateway
         {
             SetReservation(now);
             await EndForbiddenAsync(volume);
+            // Also if nothing has changed: the host may repeat a command whose fence has failed.
+            bool fencesReads = now.ExcludesReads && change.MayExclude
+                && !Sabotage.Is(SabotageKind.ReservationSparesReads);
+            if (fencesReads && !await _backend.FenceReadsAsync(volume.Image, now.Changed))
+            {
+                status = NvmeStatus.InternalError;
+            }
         }
         onDone(status);
     }

@@ -35,6 +35,12 @@ internal interface IVolumeBackend
         return (NvmeStatus.InvalidOpcode, null);
     }
 
+    /// <summary>Makes all PGs refuse the reads of gateways that have missed a reservation. A backend without other
+    /// gateways has nothing to do.</summary>
+    /// <param name="epoch">Of a map that has the reservation.</param>
+    /// <returns>False if some PG may still serve them.</returns>
+    async ReactorTask<bool> FenceReadsAsync(ImageId image, Epoch epoch) => true;
+
     /// <param name="Name">pool/image, for humans.</param>
     internal sealed record VolumeDescription(string Name, Guid Uuid, long SizeBytes, bool IsReadOnly)
     {

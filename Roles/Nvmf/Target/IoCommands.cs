@@ -190,6 +190,11 @@ internal sealed partial class IoCommands(NvmeQueue queue) : IQueueCommands, IIma
                 End(io, NvmeStatus.InvalidNamespace);
                 return;
             }
+            if (!request.View.MayRead) // the read may have waited while the reservation's new holder wrote
+            {
+                End(io, NvmeStatus.ReservationConflict);
+                return;
+            }
             if (volume.IsAhead && !queue.IsGone)
             {
                 volume.Hold(Renew(io, request));

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
@@ -37,6 +38,9 @@ internal sealed record ReservationInfo
     /// <summary>True if every registrant holds the reservation.</summary>
     public bool IsHeldByAll => Kind is ReservationKind.WriteExclusiveAll or ReservationKind.ExclusiveAccessAll;
 
+    /// <summary>True if some hosts may not even read.</summary>
+    public bool ExcludesReads => !MayRead(Guid.Empty);
+
     public bool IsRegistered(Guid host) => TryGetKey(host, out _);
 
     public bool TryGetKey(Guid host, out ulong key)
@@ -63,6 +67,10 @@ internal sealed record ReservationInfo
         ReservationKind.ExclusiveAccessRegistrants or ReservationKind.ExclusiveAccessAll => IsRegistered(host),
         _ => true,
     };
+
+    /// <summary>True if a host that could read before a change cannot any more.</summary>
+    public bool TakesReadsFrom(ReservationInfo before) => ExcludesReads
+        && (!before.ExcludesReads || before.Registrants.Any(one => before.MayRead(one.Host) && !MayRead(one.Host)));
 
     /// <summary>True if the host may write to the volume.</summary>
     public bool MayWrite(Guid host) => Kind switch

@@ -46,6 +46,40 @@ public sealed class MonReservationTests
         Assert.Equal(ControlStatus.StatusNotFound, Register(image + 1, Second, now, Host(2)).Status);
     }
 
+    [Theory]
+    [InlineData(ReservationKind.WriteExclusive, false)]
+    [InlineData(ReservationKind.WriteExclusiveAll, false)]
+    [InlineData(ReservationKind.ExclusiveAccess, true)]
+    [InlineData(ReservationKind.ExclusiveAccessAll, true)]
+    internal void Readers_need_the_map_in_which_a_host_has_lost_its_reads(ReservationKind kind, bool excludesReads)
+    {
+        ulong image = _mon.CreateImage().ImageCreateResult.Id;
+        ulong generation = _mon.Acquire(image, First).ImageAcquireResult.Generation;
+        _ = Register(image, First, generation, Host(1));
+        Assert.Equal(excludesReads, Withdraws(ReservationAction.ReservationAcquire, Host(1), key: 5));
+        Assert.False(Withdraws(ReservationAction.ReservationRegister, Host(2), key: 0, otherKey: 6));
+        Assert.Equal(excludesReads, Withdraws(ReservationAction.ReservationPreempt, Host(2), key: 6, otherKey: 5));
+        Assert.False(Withdraws(ReservationAction.ReservationRelease, Host(2), key: 6));
+
+        bool Withdraws(ReservationAction action, Guid host, ulong key, ulong otherKey = 0)
+        {
+            ReservationRequest request = new()
+            {
+                Image = image,
+                Instance = UuidBytes.ToBytes(First),
+                Generation = generation,
+                Host = UuidBytes.ToBytes(host),
+                Action = action,
+                Type = (uint)kind,
+                CurrentKey = key,
+                OtherKey = otherKey,
+            };
+            ControlReply reply = _mon.Do(new() { Reservation = request });
+            Assert.Equal(ReservationOutcome.ReservationDone, reply.ReservationResult.Outcome);
+            return Assert.Single(_mon.Map.Images).WithdrawnAt == _mon.Store.Revision;
+        }
+    }
+
     [Fact]
     public void A_record_has_room_for_256_hosts()
     {

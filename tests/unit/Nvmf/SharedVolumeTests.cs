@@ -13,7 +13,7 @@ namespace Fastblock.Tests.Unit.Nvmf;
 /// and the other host sees no error.</summary>
 public sealed class SharedVolumeTests
 {
-    private const int NoNamespace = 0x0B, Conflict = 0x83;
+    private const int InternalError = 0x06, NoNamespace = 0x0B, Conflict = 0x83;
 
     private static readonly SubsystemInfo Emptied = TargetBench.Subsystem with { Namespaces = [] };
     private static readonly SubsystemInfo Second =
@@ -124,18 +124,44 @@ public sealed class SharedVolumeTests
         Assert.Equal((0, Conflict), (_old.Finish(Write(_old, 1)).Status, _new.Finish(Write(_new, 1)).Status));
     }
 
-    /// <summary>A known issue: another gateway may have granted the reservation before the first read.</summary>
-    [Fact]
-    public void An_excluded_host_reads_until_its_gateway_learns_of_the_reservation()
+    [Theory]
+    [InlineData(ReservationKind.ExclusiveAccess, InternalError)]
+    [InlineData(ReservationKind.WriteExclusive, 0)]
+    internal void Only_a_reservation_that_excludes_reads_needs_all_PGs(ReservationKind kind, int status)
     {
-        _ = _new.Run(NvmeCommand.Read(1, 1, 1)).Ok();
+        _bench.GrantsReservations = true;
+        _bench.GrantedKind = kind;
+        _bench.ReachesAllPgs = false;
+        Assert.Equal(status, Acquire());
+        Assert.Equal(Conflict, _new.Finish(Write(_new, 1)).Status);
+        _bench.ReachesAllPgs = true;
+        Assert.Equal(0, Acquire());
+
+        int Acquire() => _old.Run(NvmeCommand.Acquire(1, action: 0, (int)kind), NvmeCommand.Keys(1)).Status;
+    }
+
+    [Fact]
+    public void A_reservation_that_spares_the_reads_of_other_gateways_is_noticed() =>
+        Defect.MustBeNoticed(SabotageKind.ReservationSparesReads, "Equal",
+            () => Only_a_reservation_that_excludes_reads_needs_all_PGs(ReservationKind.ExclusiveAccess, InternalError));
+
+    /// <summary>OSDs keep such a read waiting until its gateway has the map with the reservation.</summary>
+    [Fact]
+    public void A_read_that_began_before_its_gateway_learned_of_the_reservation_gets_no_data()
+    {
+        _bench.Image.IsStuck = true;
+        HostIo read = _new.Submit(NvmeCommand.Read(1, 1, 1));
+        _bench.Pump(20);
+        Assert.Equal(1, _bench.Image.Pending);
         _bench.Gateway.SetReservation(new ReservationInfo
         {
             Image = new ImageId(1),
             Kind = ReservationKind.ExclusiveAccess,
             Holder = HostName.Number(1).Id,
         });
-        Assert.Equal(Conflict, _new.Run(NvmeCommand.Read(1, 1, 1)).Status);
+        _bench.Image.IsStuck = false;
+        _bench.Image.Kick();
+        Assert.Equal(Conflict, _new.Finish(read).Status);
     }
 
     private static HostIo Write(HostQueue queue, byte sector) =>

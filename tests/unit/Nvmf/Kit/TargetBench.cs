@@ -76,6 +76,8 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
 
     public bool HasOtherGateway { get; set; }
     public bool GrantsReservations { get; set; }
+    public ReservationKind GrantedKind { get; set; } = ReservationKind.WriteExclusive;
+    public bool ReachesAllPgs { get; set; } = true;
 
     public TargetCore Core { get; }
     public Gateway Gateway { get; }
@@ -104,15 +106,17 @@ internal sealed class TargetBench : IVolumeBackend, ILogOutput
         Pump(10);
     }
 
-    /// <summary>Any change gives its host the only right to write.</summary>
+    /// <summary>Any change makes its host the holder.</summary>
     public async ReactorTask<(ushort Status, ReservationInfo? Now)> ReserveAsync(ImageId image, Guid host,
         ReservationChange change)
     {
         await ReactorTask.Completed;
         return GrantsReservations
-            ? (NvmeStatus.Success, new() { Image = image, Kind = ReservationKind.WriteExclusive, Holder = host })
+            ? (NvmeStatus.Success, new() { Image = image, Kind = GrantedKind, Holder = host })
             : (NvmeStatus.InvalidOpcode, null);
     }
+
+    async ReactorTask<bool> IVolumeBackend.FenceReadsAsync(ImageId image, Epoch epoch) => ReachesAllPgs;
 
     public MemoryWire Connect() => ConnectAt(null);
 
