@@ -37,9 +37,13 @@ public sealed class HeldSnapshotTests : SeriesFixture
         JobOrder job = Next();
         ControlRequest first = SnapshotOf(job), check = Asked();
         check.SeriesSnapshot.CheckOnly = true;
-        Assert.Equal(Take(first), Mon.Repeat(first).SnapshotListResult.Id);
+        ulong oldest = Take(first);
+        Mon.Facts.Answers.Reset(era: 1); // a new leader knows only the series' record
+        Assert.Equal(oldest, Mon.Repeat(first).SnapshotListResult.Id);
         Ok(Mon.Do(check));
         (ulong own, ulong asked) = (Take(SnapshotOf(job)), Take(Asked()));
+        Assert.Equal(oldest, Mon.Repeat(first).SnapshotListResult.Id);
+        Mon.Facts.Answers.Reset(era: 3);
         Refused(Mon.Repeat(first), StatusWrongState, "newer snapshots");
         Refused(Mon.Do(check), StatusWrongState, "still waits");
         Assert.Equal([own, asked], Of(A).Live);
