@@ -445,7 +445,7 @@ sub refuse_wrong_sectors ($storeid, $spec, $volname) {
     for my $vmid (sort keys %guests) {
         my $text = $guests{$vmid};
         my ($disk) = $text =~ /^((?:scsi|virtio|sata|ide)\d+): (?:.*[\ ,=])? $volid (?:,|$)/mx or next;
-        next if $text =~ /^lock: *backup$/m || $text =~ /^args:.*\bdevice\.$disk\.logical_block_size=4096\b/m;
+        next if $text =~ /^lock: *backup$/m || $text =~ /^args:.*\bdevice\.$disk\.logical_block_size=4096\b/mx;
         die "fastblock: $spec has sectors of 4096 bytes, which guest $vmid would not see. It must be a SCSI or VirtIO "
             . "disk, and the guest's 'args' (see 'qm set $vmid --args') must have '-set "
             . "device.$disk.logical_block_size=4096 -set device.$disk.physical_block_size=4096'\n";
