@@ -246,7 +246,8 @@ internal sealed class VstartCluster : IDisposable
         // The cluster may list this monitor: its device is lost, or a start was cut short.
         if (_admin.Ask(new() { Status = new() }).StatusResult?.Mons.FirstOrDefault(IsMeant) is { } unmade)
         {
-            VstartServers.Run($"mon.{id}", ["mon", "rm", Text((int)unmade.Id), .. Access]);
+            // No OSD runs yet to vouch for these monitors. But one without a device cannot keep a second map.
+            VstartServers.Run($"mon.{id}", ["mon", "rm", Text((int)unmade.Id), "--force", .. Access]);
         }
         MakeDevice(_directory.MonDevice(id), path =>
             VstartServers.Run($"mon.{id}", ["mon", "add", "--device", path, "--address", Mons[id], .. Access]));

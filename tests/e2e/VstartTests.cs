@@ -138,6 +138,16 @@ public sealed class VstartTests
     }
 
     [Fact]
+    public void A_stopped_cluster_starts_again_after_a_monitor_has_lost_its_device()
+    {
+        using VstartCluster cluster = VstartCluster.Start("--mons", "3", "--size", "512M", "--pgs", "4");
+        _ = Shell.Fastblock("vstart", "stop", "--dir", cluster.Root).Ok();
+        File.Delete(Path.Combine(cluster.Root, "mon.2.img"));
+        _ = Shell.Fastblock("vstart", "--dir", cluster.Root, "--no-bench", "--detach").Ok();
+        Assert.Equal(3, cluster.Status().GetProperty("mons").GetArrayLength());
+    }
+
+    [Fact]
     public void Memory_osds_have_the_numbers_that_the_cluster_gives_them()
     {
         using VstartCluster cluster = VstartCluster.Start("--osds", "5", "--device", "mem", "--size",
