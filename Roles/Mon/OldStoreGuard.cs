@@ -146,7 +146,12 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
     /// <summary>Returns the answer of an old store to nearly every request.</summary>
     public ControlReply Refusal() => ControlCodec.Reply(ControlStatus.StatusWrongState,
         $"the monitors' store is older than the cluster, which has a map of epoch {KnownEpoch} that was not made here. "
-            + "Nothing is served from it; 'fastblock mon recover' takes the newest map over from the OSDs");
+            + "Nothing is served from it; 'fastblock mon recover' takes the newest map over from the OSDs"
+            + (Survivor is { } mon ? $". But mon.{mon.Id.Value} has gone on alone: try --mon {mon.Address}" : ""));
+
+    /// <summary>The member that has removed these monitors, if they have reached it.</summary>
+    private MonInfo? Survivor =>
+        _store.Map.Cluster?.FindMon(mon => facts.HasGoneAlone(mon.Id.Value, reactor.NowNanos));
 
     /// <summary>Returns the health of an old store: only this problem matters.</summary>
     public HealthResult Health()
@@ -159,6 +164,12 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
             Advice = HealthCode.MonStoreOld.Advice,
             Details = { $"the cluster has a map of epoch {KnownEpoch} that was not made here" },
         };
+        if (Survivor is { } survivor)
+        {
+            // A recovery would give the cluster a second set of working monitors.
+            item.Details.Add($"mon.{survivor.Id.Value} at {survivor.Address} has gone on alone");
+            item.Advice = HealthCode.MonSplitBrain.Advice;
+        }
         return new HealthResult { Level = HealthLevel.HealthErr, Items = { item } };
     }
 
