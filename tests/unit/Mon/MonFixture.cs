@@ -259,6 +259,27 @@ internal sealed class MonFixture
         },
     });
 
+    /// <summary>Lets the leaders of the PGs report that they have cut an image.</summary>
+    public void ReportCut(ulong image, ulong generation, uint exceptPg = uint.MaxValue)
+    {
+        for (uint osd = 0; osd < Map.OsdCount; osd++)
+        {
+            uint id = osd;
+            Do(new ControlRequest
+            {
+                OsdHeartbeat = HeartbeatOf(id, pg =>
+                {
+                    PgStat stat = Stat(pg, id);
+                    if (stat.Role is PgRole.Leader && pg.Id.Number != exceptPg)
+                    {
+                        stat.CutImages.Add(new ImageCutStat { Image = image, SizeGeneration = generation });
+                    }
+                    return stat;
+                }),
+            });
+        }
+    }
+
     public HealthResult Health() => Do(new ControlRequest { Health = new HealthRequest() }).HealthResult;
 
     public bool HasHealth(string code)

@@ -65,16 +65,16 @@ public sealed class MonImageTests
         Assert.Contains("freed in the background", cut.Text, StringComparison.Ordinal);
         Assert.Equal((Units.MiB, 1UL, true), Sizes());
         Assert.Equal(ControlStatus.StatusAgain, Resize(Units.GiB).Status);
-        ReportCut(1, generation: 1, exceptPg: 3);
+        _mon.ReportCut(1, generation: 1, exceptPg: 3);
         Assert.False(_mon.Tick());
         StatusResult status = _mon.Do(new ControlRequest { Status = new StatusRequest() }).StatusResult;
         Assert.Equal(1u, status.ImagesShrinking);
         Assert.Equal((8u, 1u, false), (status.Freeing[0].Pgs, status.Freeing[0].PgsPending, status.Freeing[0].Removed));
         // Once more, while that is under way: what was reported is of another cut.
         Assert.Equal(ControlStatus.StatusOk, Resize(Units.MiB / 2, allowShrink: true).Status);
-        ReportCut(1, generation: 1);
+        _mon.ReportCut(1, generation: 1);
         Assert.False(_mon.Tick());
-        ReportCut(1, generation: 2);
+        _mon.ReportCut(1, generation: 2);
         Assert.True(_mon.Tick());
         Assert.Equal((Units.MiB / 2, 2UL, false), Sizes());
         Assert.Equal(ControlStatus.StatusOk, Resize(Units.GiB).Status);
@@ -411,26 +411,6 @@ public sealed class MonImageTests
 
     private ControlReply Remove(string name) =>
         _mon.Do(new ControlRequest { ImageRemove = new ImageRemoveRequest { Pool = "vol", Name = name } });
-
-    private void ReportCut(ulong image, ulong generation, uint exceptPg = uint.MaxValue)
-    {
-        for (uint osd = 0; osd < _mon.Map.OsdCount; osd++)
-        {
-            uint id = osd;
-            _mon.Do(new ControlRequest
-            {
-                OsdHeartbeat = _mon.HeartbeatOf(id, pg =>
-                {
-                    PgStat stat = MonFixture.Stat(pg, id);
-                    if (stat.Role is PgRole.Leader && pg.Id.Number != exceptPg)
-                    {
-                        stat.CutImages.Add(new ImageCutStat { Image = image, SizeGeneration = generation });
-                    }
-                    return stat;
-                }),
-            });
-        }
-    }
 
     private (long Bytes, ulong Generation, bool IsShrinking) Sizes()
     {

@@ -20,6 +20,8 @@ public sealed class SnapshotCommandTests : SnapFixture
     {
         _ = Take("2030-01-31T18:00+01");
         Ok(Resize(Units.MiB));
+        Mon.ReportCut(A, generation: 1);
+        Assert.True(Mon.Tick());
         _ = Take("small");
         Ok(Mon.Do(new() { ImageRename = new() { Pool = "vol", Name = "a", NewName = "z" } }));
         Assert.Equal([Units.GiB, Units.MiB], List().Snapshots.Select(one => one.Record.SizeBytes));
