@@ -1066,4 +1066,7 @@ internal enum SabotageKind
 
     /// <summary>An NBD client gets a writable export although another connection still writes.</summary>
     DeadWritesPassed,
+
+    /// <summary>An OSD writes to a disk that it has taken before the former machine has noticed that.</summary>
+    DiskTakenAtOnce,
 }

@@ -66,7 +66,7 @@ internal static class PgSalvage
         }
         CommandOutput.PrintObject(session.Json, json => json.WriteNumber("salvaging", pgs.Count),
             "the salvage has begun with a scrub, which needs all replicas: 'fastblock pg ls' shows how far it is; "
-                + "a change of the PG's leader ends it, so repeat the command if OBJECT_UNREPAIRABLE stays");
+                + "repeat the command if the PG's leader changes meanwhile; blocks that stay unreadable must be restored");
         return ExitCode.Ok;
     }
 }

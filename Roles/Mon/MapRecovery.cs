@@ -74,10 +74,17 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     public void OnRequest(ControlSession session, ulong id, ControlRequest request)
     {
         if (WhyNotAgain(request) is { } earlier) { Answer(session, id, request, earlier); }
+        else if (guard is { IsStoreOld: true, Survivor: { } mon }) { Answer(session, id, request, RefuseBeside(mon)); }
         else if (guard.IsStoreOld) { RecoverAsync(session, id, request).Forget(); }
         else if (MustWaitForOsds()) { session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain, NoOsdYetText)); }
         else { Answer(session, id, request, AnswerNotOld(request)); }
     }
+
+    /// <summary>A recovery would give the cluster a second set of working monitors, so no option overrides this.
+    /// </summary>
+    private static ControlReply RefuseBeside(MonInfo survivor) => ControlCodec.Reply(ControlStatus.StatusWrongState,
+        $"mon.{survivor.Id.Value} has gone on alone, and still runs: use it with --mon {survivor.Address}, and stop "
+            + "these monitors. To give it up instead, stop it, and repeat the command after 30 s");
 
     /// <returns>Null unless this attempt has expired, or its command has been refused.</returns>
     private ControlReply? WhyNotAgain(ControlRequest request)

@@ -177,10 +177,38 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             _ = NetAddress.TryParse(member.Address, 0, out own);
         }
         if (own is null) { return "the device does not say where this monitor listens: give --listen"; }
+        Address = own;
+        bool foundsWithKeys = _identity.Founding is not null && _store.Map.Cluster is null;
+        wrong = foundsWithKeys ? await StartGroupAsync() ?? await ListenWhenFoundedAsync(own)
+            : Listen(own) ?? await StartGroupAsync();
+        if (wrong is null) { OnStarted?.Invoke(); }
+        return wrong;
+    }
+
+    private string? Listen(NetAddress own)
+    {
         _transport.Acceptor = this;
         Errno listening = _transport.Listen(own, this, out NetAddress bound);
         if (listening is not Errno.None) { return MonNotes.CannotListen(own, listening); }
         Address = bound;
+        return null;
+    }
+
+    /// <summary>Until its first change, the monitor knows no key. It would let anybody in and cut them off later, which
+    /// leaves the outcome of their commands unknown.</summary>
+    private async ReactorTask<string?> ListenWhenFoundedAsync(NetAddress own)
+    {
+        // After a crash, the log may name further monitors, without which that change is not applied again.
+        long deadline = _reactor.NowNanos + (10 * Units.NanosPerSecond);
+        while (_store.Map.Cluster is null && _reactor.NowNanos < deadline)
+        {
+            await _reactor.Delay(Units.NanosPerMilli);
+        }
+        return Listen(own);
+    }
+
+    private async ReactorTask<string?> StartGroupAsync()
+    {
         _host = new RaftHost(_reactor, _transport, _diskLog!, _kv, _replay, RaftOptions(), _reactor.Prng.Fork(), _log);
         Errno settled = await _host.SettleDamageAsync();
         if (settled is not Errno.None) { return $"the log cannot be written: {ErrnoText.Of(settled)}"; }
@@ -192,16 +220,10 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         _host.Start();
         _lastTick = _leaderSeen = _reactor.NowNanos;
         _reactor.Arm(_ticker, _reactor.NowNanos + _options.TickNanos);
-        if (_host.Stored.Count > 0)
-        {
-            string? wrongGroup = OpenStoredGroup(_host.Stored[0]);
-            if (wrongGroup is null) { OnStarted?.Invoke(); }
-            return wrongGroup;
-        }
+        if (_host.Stored.Count > 0) { return OpenStoredGroup(_host.Stored[0]); }
         bool mayHaveVoted = _disk.DurableApplied > (_identity.Restored ? 1u : 0u) && (IsSettled || _identity.Joins);
         if (mayHaveVoted || (_identity.Joins && _replay.Corruptions.Count > 0)) { return LostLogText(_identity.MonId); }
         (_identity.Joins ? JoinAsync() : FoundAsync()).Forget();
-        OnStarted?.Invoke();
         return null;
     }
 

@@ -150,7 +150,7 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
             + (Survivor is { } mon ? $". But mon.{mon.Id.Value} has gone on alone: try --mon {mon.Address}" : ""));
 
     /// <summary>The member that has removed these monitors, if they have reached it.</summary>
-    private MonInfo? Survivor =>
+    public MonInfo? Survivor =>
         _store.Map.Cluster?.FindMon(mon => facts.HasGoneAlone(mon.Id.Value, reactor.NowNanos));
 
     /// <summary>Returns the health of an old store: only this problem matters.</summary>

@@ -126,8 +126,11 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             OnRefused?.Invoke(refusal);
             return refusal;
         }
-        DiskClaim? claim = _options.Claim;
-        if (claim is not null) { await claim.TakeAsync(_seats[0].Device, label, AskForRecordAsync); }
+        if (_options.Claim is { } claim)
+        {
+            await claim.TakeAsync(Reactor, _seats[0].Device, label, AskForRecordAsync);
+            EndWhenOvertakenAsync(claim, label).Forget();
+        }
         for (int i = 0; i < _seats.Count; i++)
         {
             OsdShard shard = _opening = new(i, _seats[i], _options, Identity, this, _log);
@@ -137,7 +140,6 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             _shards.Add(shard);
             _witness.Add(shard, shard.Copies);
         }
-        if (claim is not null) { await claim.ConfirmAsync(_seats[0].Device, label); }
         Spare = new SpareRoom(_seats[0].Device, label, _shards[0].Layout.LogBytes);
         uint line = _witness.HighestLine();
         if (_ownKey is not null) { await _ownKey.MakeAsync(); }
@@ -167,6 +169,14 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         StartControl();
         OnStarted?.Invoke();
         return null;
+    }
+
+    /// <summary>Ends the process at once: a clean shutdown would write, and a goodbye to the monitors takes time.
+    /// </summary>
+    private async ReactorTask EndWhenOvertakenAsync(DiskClaim claim, DeviceLabel label)
+    {
+        string why = await claim.WatchAsync(Reactor, _seats[0].Device, label);
+        OnFailed?.Invoke(why);
     }
 
     /// <summary>Takes this OSD's key from the device, for all connections.</summary>

@@ -8,17 +8,21 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Keeps monitors that 'mon alone' has removed from serving a second map (docs/design/monitors.md, "Without a
-/// quorum"). A change would be lost with that map, and a name in it may mean another image. Only the OSDs can tell
-/// which side is the cluster.</summary>
+/// <summary>Keeps monitors from serving a second map: those that 'mon alone' has removed (docs/design/monitors.md,
+/// "Without a quorum"), and one that replaces lost ones. A change would be lost with that map, and a name in it may
+/// mean another image. Only the OSDs can tell which side is the cluster.</summary>
 internal sealed class SplitGuard(MonFacts facts)
 {
+    public const string LacksMapText = "this monitor replaces lost ones, and no OSD has brought the cluster's map: "
+        + "restart the OSDs once with --new-monitors, then run 'fastblock mon recover --force'";
+
     /// <param name="rights">Null = the caller has all.</param>
     /// <returns>Null if the request may be decided.</returns>
     public MonVerdict? WhyNot(ControlRequest request, Caller caller, ClientInfo? rights, long nowNanos)
     {
-        if (IsAlwaysServed(request, caller) || facts.OsdReports.HearsAny(nowNanos, facts.Options.OsdDownAfterNanos)
-            || !facts.HasBootedOsds)
+        if (IsAlwaysServed(request, caller)) { return null; }
+        if (facts.ReplacesLostMons) { return MonVerdict.WrongState(LacksMapText); }
+        if (facts.OsdReports.HearsAny(nowNanos, facts.Options.OsdDownAfterNanos) || !facts.HasBootedOsds)
         {
             return null;
         }

@@ -103,6 +103,9 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>True if an OSD of the map has ever run, so that the cluster may have data.</summary>
     public bool HasBootedOsds => Map.Osds.Exists(static osd => osd.Boots > 0);
 
+    /// <summary>True from 'mon mkfs --replaces' until the map is recovered.</summary>
+    public bool ReplacesLostMons => !Authority.FormerOf(Store).IsNone;
+
     /// <summary>Returns the part of the common tables against which a key counts.</summary>
     public TenantPart PartOf(string keyName) =>
         TenantPart.OfKey(Map, Map.HasTenants && Map.Clients.TryGet(keyName, out ClientInfo? key) ? key : null);

@@ -9,33 +9,49 @@ using Fastblock.Storage.Label;
 
 namespace Fastblock.Roles.Osd.Settings;
 
-/// <summary>Keeps an OSD off a disk that another machine uses, before it opens its shards (docs/design/devices.md,
-/// "Disks that two machines see"). Refusals are <see cref="OperatorException"/>s.</summary>
+/// <summary>Keeps an OSD off a disk that another machine uses (docs/design/devices.md, "Disks that two machines
+/// see"). Refusals are <see cref="OperatorException"/>s.</summary>
 /// <param name="Machine">Full name of this machine.</param>
 /// <param name="Host">Its name in the cluster, by --host or its host's key; null = it has no other.</param>
 /// <param name="IsForced">True if the operator vouches that no other machine runs the OSD.</param>
 internal sealed record DiskClaim(string Machine, string? Host, bool IsForced)
 {
-    /// <summary>Marks the disk as this machine's.</summary>
+    private const long WatchNanos = Units.NanosPerSecond;
+
+    /// <summary>Time in which another machine notices that it has lost the disk, and its writes end.</summary>
+    private const long HandOverNanos = 5 * WatchNanos;
+
+    /// <summary>Marks the disk as this machine's. Afterwards no other machine that watches the mark writes.</summary>
     /// <param name="ask">Gets the OSD's record from the monitors; null = they do not tell.</param>
-    public async ReactorTask TakeAsync(IBlockDevice device, DeviceLabel label, Func<ReactorTask<OsdInfo?>> ask)
+    public async ReactorTask TakeAsync(Reactor reactor, IBlockDevice device, DeviceLabel label,
+        Func<ReactorTask<OsdInfo?>> ask)
     {
         string? marked = await MachineMark.ReadAsync(device, label.Device);
         if (marked == Machine) { return; }
-        Require(label.NodeId, marked, await ask());
+        OsdInfo? osd = await ask();
+        Require(label.NodeId, marked, osd);
         // Another machine may have come first while the monitors were asked.
         string? now = await MachineMark.ReadAsync(device, label.Device);
         if (now is not null && now != marked) { throw Overtaken(label.NodeId, now); }
         Errno status = await MachineMark.WriteAsync(device, label.Device, Machine);
         if (status is not Errno.None) { throw OperatorException.FromErrno(status, "osd: the disk cannot be written"); }
+        // Only one machine can say this, and all others wait.
+        bool isOwn = marked is null && LastMachineOf(osd) == Machine;
+        if (isOwn || Sabotage.Is(SabotageKind.DiskTakenAtOnce)) { return; }
+        await reactor.Delay(HandOverNanos);
+        if (await FindRivalAsync(device, label) is { } rival) { throw Overtaken(label.NodeId, rival); }
     }
 
-    /// <summary>Ends a start during which another machine has taken the disk. The monitors list an OSD as down until it
-    /// has replayed its log.</summary>
-    public async ReactorTask ConfirmAsync(IBlockDevice device, DeviceLabel label)
+    /// <summary>Returns when another machine has taken the disk. The OSD must then end without a further write.
+    /// </summary>
+    /// <returns>The reason, for the operator.</returns>
+    public async ReactorTask<string> WatchAsync(Reactor reactor, IBlockDevice device, DeviceLabel label)
     {
-        string? marked = await MachineMark.ReadAsync(device, label.Device);
-        if (marked is not null && marked != Machine) { throw Overtaken(label.NodeId, marked); }
+        while (true)
+        {
+            await reactor.Delay(WatchNanos);
+            if (await FindRivalAsync(device, label) is { } rival) { return Overtaken(label.NodeId, rival).Message; }
+        }
     }
 
     /// <summary>Throws unless this machine may take a disk that it has not marked.</summary>
@@ -68,7 +84,10 @@ internal sealed record DiskClaim(string Machine, string? Host, bool IsForced)
         $"osd: this is the disk of osd.{id} on {machine}, and two OSDs on one disk destroy its data";
 
     private static OperatorException Overtaken(uint id, string machine) =>
-        new(ExitCode.WrongState, $"{RefusalOf(id, machine)}. That machine has taken it during this start");
+        new(ExitCode.WrongState, $"{RefusalOf(id, machine)}. That machine has just taken it");
+
+    private async ReactorTask<string?> FindRivalAsync(IBlockDevice device, DeviceLabel label) =>
+        await MachineMark.ReadAsync(device, label.Device) is { } marked && marked != Machine ? marked : null;
 
     private static string LastMachineOf(OsdInfo? osd) =>
         osd is { RunsOn.Length: > 0 } ? osd.RunsOn : osd?.PlacedOn ?? "";

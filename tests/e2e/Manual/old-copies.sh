@@ -36,7 +36,8 @@ restore_two_osds() {
 }
 
 recover_monitor() {
-    fastblock mon recover --without-last-changes || true
+    # It is refused until the OSD with the newer map has come.
+    fastblock mon recover --without-last-changes || [ $? = 5 ] || return
     fastblock pg recover --all
 }
 

@@ -42,6 +42,12 @@ public sealed class SharedDiskTests
         using Process moved = Shell.Start(enter[0], [.. enter[1..], .. onOther]);
         AwaitOsd(host, "up");
         host.Cli("osd", "--device", disk.Path).Refused(5, "osd.0 on other");
+
+        // An operator who cannot reach the monitors is wrong about the other machine.
+        using Process forced = Shell.Start(enter[0], [.. enter[1..], Binary.Path, "osd", "--device", disk.Path,
+            "--take-disk", "--mon", $"{host.Address}:7399", "--public-address", $"{host.Address}:0"]);
+        Shell.Until("the former machine to give the disk up", () => moved.HasExited);
+        Assert.Contains("That machine has just taken it", moved.StandardError.ReadToEnd());
     }
 
     private static void AwaitOsd(LabHost host, string state) => Shell.Until($"osd.0 to be {state}",

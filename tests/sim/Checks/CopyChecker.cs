@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
@@ -8,7 +9,7 @@ using Fastblock.Tests.Sim.Harness;
 namespace Fastblock.Tests.Sim.Checks;
 
 /// <summary>No false alarm: only a device that was put back or emptied is taken for an old copy, and no replica
-/// diverges unless some device was put back, or its OSD has missed a move and a recovery of the monitors.</summary>
+/// diverges unless some device was put back, or it has missed its move and a recovery of the monitors.</summary>
 internal static class CopyChecker
 {
     public static void Check(IReadOnlyList<OsdNode> osds)
@@ -23,8 +24,9 @@ internal static class CopyChecker
                 {
                     throw new SimFailure($"{osd.Host.Name} is taken for an old copy, and is none");
                 }
-                if (!isAnyRestored && !osd.HasMissedMoveAndRecovery
-                    && shard.Pgs.Find(pg => pg.Aside.Reason is PgAside.Diverged) is { } diverged)
+                PgReplica? diverged = shard.Pgs.Find(pg =>
+                    pg.Aside.Reason is PgAside.Diverged && !osd.MovedBeforeRecovery.Contains(pg.Id));
+                if (!isAnyRestored && diverged is not null)
                 {
                     throw new SimFailure($"{osd.Host.Name}: pg {diverged.Id} has diverged, and no device is a copy");
                 }

@@ -84,8 +84,8 @@ internal sealed class OsdNode : ISimNode
     /// <summary>It runs on an old copy of its device, which the cluster may notice.</summary>
     public bool WasRestored { get; set; }
 
-    /// <summary>Its PGs have moved while it was away, and 'mon recover' has run before its next boot.</summary>
-    public bool HasMissedMoveAndRecovery { get; set; }
+    /// <summary>Its PGs that have moved while it was away, where 'mon recover' has run before its next boot.</summary>
+    public HashSet<PgId> MovedBeforeRecovery { get; } = [];
 
     /// <summary>Its medium is not what was written there: it may answer with errors, stay out
     /// of PGs, or refuse to start.</summary>

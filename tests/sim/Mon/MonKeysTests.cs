@@ -21,7 +21,7 @@ public sealed class MonKeysTests
     private const int Images = 12;
 
     /// <summary>A client's key: it trusts whatever the authority has signed.</summary>
-    private sealed class ClientRing(SigningKey key, string name, Func<PublicKey> authority) : IKeyRing
+    internal sealed class ClientRing(SigningKey key, string name, Func<PublicKey> authority) : IKeyRing
     {
         public OwnKey? Own { get; } = new(key, Certificate.Sign(key, name, key.Public, name, 1));
         public bool AdmitsPlain => true;

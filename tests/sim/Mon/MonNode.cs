@@ -58,7 +58,8 @@ internal sealed class MonNode
         pair => $"{pair.Key} {pair.Value.Revision} {Convert.ToHexString(pair.Value.Bytes)}"));
 
     /// <summary>Runs `mon mkfs` on the disk; the process ends with it.</summary>
-    public void Make(Guid cluster, Guid store, IReadOnlyList<NetAddress> mons, bool force = false)
+    public void Make(Guid cluster, Guid store, IReadOnlyList<NetAddress> mons, bool force = false,
+        FoundingKeys? keys = null)
     {
         Make(new MonMkfs
         {
@@ -67,6 +68,7 @@ internal sealed class MonNode
             Mons = mons,
             Store = store,
             Force = force,
+            Founding = keys,
             Shards = 2,
         });
     }

@@ -126,6 +126,31 @@ public sealed class MonOrderTests
         Assert.Equal(2u, world.Ask(MonWorld.NewOsdRequest(2), asker: admin).OsdNewResult.Id);
     }
 
+    [Fact]
+    public void Removed_monitors_recover_no_map_while_the_survivor_runs()
+    {
+        using MonWorld world = Make(1, mons: 3);
+        _ = world.BootOsd();
+        (SimSeat Seat, MonClient Client) admin = GoOnAlone(world, requiresKeys: false);
+        List<MonNode> removed = world.Mons[1..];
+        removed.ForEach(mon => mon.Start());
+        world.Require(() => removed.SelectMany(mon => mon.Lines)
+            .Any(line => line.Contains("two maps", StringComparison.Ordinal)), "they reach the survivor");
+        MonStore newer = world.Mons[0].Server!.Store;
+        admin = world.NewClient("other side", admin.Seat.Transport.Keys, mons: removed);
+        admin.Client.OnMapKnown(new Epoch(newer.Revision), newer.Map.Era);
+        _ = world.Ask(new() { Health = new() }, asker: admin);
+        world.Require(() => removed.Exists(mon => mon.Server!.IsStoreOld), "they learn of the survivor's map");
+
+        ControlRequest recover = new() { MonRecover = new() { Force = true, WithoutOsds = true } };
+        ControlReply refusal = world.Ask(recover, asker: admin);
+        Assert.Equal(ControlStatus.StatusWrongState, refusal.Status);
+        Assert.Contains("mon.0 has gone on alone", refusal.Text);
+        world.Mons[0].CutPower();
+        world.Sim.RunFor(31 * Second);
+        Assert.True(world.Ask(new() { MonRecover = recover.MonRecover }, asker: admin).MonRecoverResult.Done);
+    }
+
     /// <summary>Cuts the power of all monitors but the first, which goes on alone.</summary>
     /// <returns>An administrator's client.</returns>
     private static (SimSeat Seat, MonClient Client) GoOnAlone(MonWorld world, bool requiresKeys)

@@ -330,6 +330,7 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
         admin.MakeImages(20);
         admin.Leave();
         Wait(3000, 4000);
+        PgId[] ofAbsent = [.. RestoreOperator.ReplicasOf(former[0]).Select(pg => pg.Id)];
         Crash([former[0], .. Mons]);
         PutBack();
         Start([.. Mons, .. others]);
@@ -340,11 +341,11 @@ internal sealed class RestoreScenario(SimWorld world) : ClusterScenario(world, d
             added.Start();
         }
         admin = new RestoreOperator(this);
+        former[0].MovedBeforeRecovery.UnionWith(ofAbsent);
         foreach (OsdNode osd in former) { admin.PutOut(osd); }
         Wait(3000, 4000);
         OsdNode[] away = Prng.Below(2) == 0 ? [] : [.. Holders().Except(former).Skip(1)];
         Crash(away);
-        former[0].HasMissedMoveAndRecovery = true;
         former[0].Start();
         admin.AwaitCode("MON_STORE_OLD");
         admin.AwaitMonitors();

@@ -10,8 +10,8 @@ using Fastblock.Tests.Sim.World;
 namespace Fastblock.Tests.Sim.Shards;
 
 /// <summary>Three OSDs are made again with another number of shards, one after the other, under load. After the first,
-/// each loses power in turn and starts without monitors. In the end all shards have their share of replicas and
-/// leaders.</summary>
+/// each loses power in turn and starts without monitors. Then all do at once, and the monitor returns. In the end all
+/// shards have their share of replicas and leaders.</summary>
 internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to, uint firstPgs) : ClusterScenario(world,
     draw => draw.WithSmallEntries() with
     {
@@ -63,11 +63,17 @@ internal sealed class RemadeOsdsScenario(SimWorld world, int from, int to, uint 
         {
             osd.Host.CutPower();
             osd.Start();
-            Await("leaders without monitors", () => osd.IsStarted
-                && osd.Server!.Shards.Sum(shard => shard.Pgs.Count(IsLed)) == Pgs, Patience / 4, State);
+            Await("leaders without monitors", () => HasAllLeaders(osd), Patience / 4, State);
         }
+        foreach (OsdNode osd in Osds) { osd.Host.CutPower(); }
+        foreach (OsdNode osd in Osds) { osd.Start(); }
+        World.RunFor(2 * Units.NanosPerSecond);
         Mons[0].Start();
+        Await("leaders after a cut of all power", () => Osds.All(HasAllLeaders), Patience / 4, State);
     }
+
+    private static bool HasAllLeaders(OsdNode osd) =>
+        osd.IsStarted && osd.Server!.Shards.Sum(shard => shard.Pgs.Count(IsLed)) == Pgs;
 
     private static bool IsLed(PgReplica pg) =>
         pg.Group!.TakesPart && (pg.Group.IsLeader || !pg.Group.LeaderHint.IsNone);

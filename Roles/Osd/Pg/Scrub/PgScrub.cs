@@ -25,6 +25,8 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
     /// <summary>Length of the stored form: flags, image, index, objects, wall clock of the last end.</summary>
     private const int StoredBytes = 32;
 
+    private const int UnderWayFlag = 1, PositionFlag = 2, CheckingOldBlocksFlag = 4, CheckedOldBlocksFlag = 8;
+
     /// <summary>Maximum number of objects of one mark; the leader asks for fewer.</summary>
     private const int MaxObjects = 1000;
 
@@ -105,11 +107,11 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
         PgKeys.Scrub(pg.Id, key);
         if (!kv.TryGet(key, out ReadOnlySpan<byte> stored) || stored.Length != StoredBytes) { return; }
-        IsUnderWay = (stored[0] & 1) != 0;
-        IsCheckingOldBlocks = (stored[0] & 4) != 0;
-        HasCheckedOldBlocks = (stored[0] & 8) != 0;
+        IsUnderWay = (stored[0] & UnderWayFlag) != 0;
+        IsCheckingOldBlocks = (stored[0] & CheckingOldBlocksFlag) != 0;
+        HasCheckedOldBlocks = (stored[0] & CheckedOldBlocksFlag) != 0;
         ulong image = BinaryPrimitives.ReadUInt64LittleEndian(stored[8..]);
-        Position = (stored[0] & 2) != 0
+        Position = (stored[0] & PositionFlag) != 0
             ? new ObjectId(new ImageId(image), BinaryPrimitives.ReadUInt32LittleEndian(stored[4..])) : null;
         Objects = BinaryPrimitives.ReadUInt64LittleEndian(stored[16..]);
         FinishedMillis = BinaryPrimitives.ReadInt64LittleEndian(stored[24..]);
@@ -131,8 +133,8 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         PgKeys.Scrub(id, key);
         Span<byte> value = stackalloc byte[StoredBytes];
         value.Clear();
-        value[0] = (byte)((IsUnderWay ? 1 : 0) | (Position is null ? 0 : 2) | (IsCheckingOldBlocks ? 4 : 0)
-            | (HasCheckedOldBlocks ? 8 : 0));
+        value[0] = (byte)((IsUnderWay ? UnderWayFlag : 0) | (Position is null ? 0 : PositionFlag)
+            | (IsCheckingOldBlocks ? CheckingOldBlocksFlag : 0) | (HasCheckedOldBlocks ? CheckedOldBlocksFlag : 0));
         BinaryPrimitives.WriteUInt32LittleEndian(value[4..], Position?.Index ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[8..], Position?.Image.Value ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[16..], Objects);
