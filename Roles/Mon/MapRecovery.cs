@@ -154,6 +154,10 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState, OsdsAwayText);
         }
+        if (facts.ReplacesLostMons)
+        {
+            return ControlCodec.Reply(ControlStatus.StatusWrongState, SplitGuard.LacksMapText);
+        }
         return new ControlReply
         {
             Revision = _store.Revision,

@@ -108,7 +108,9 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     /// <returns>Null, or the reason why the OSD cannot start, for the operator.</returns>
     public async ReactorTask<string?> StartAsync()
     {
-        LabelResult layout = await DeviceGrowth.OpenAsync(Reactor, _seats[0].Device, _options.Grows);
+        // A disk that another machine may use grows only after it is claimed.
+        bool growsLater = _options is { Grows: true, Claim: not null };
+        LabelResult layout = await DeviceGrowth.OpenAsync(Reactor, _seats[0].Device, _options.Grows && !growsLater);
         if (layout.Status is LabelStatus.NotFormatted)
         {
             return $"{layout.Text}: check its path, or prepare a new device with 'fastblock osd mkfs'";
@@ -119,7 +121,6 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         Invariant.Require(_seats.Count == label.Shards);
         Identity = new OsdIdentity(new OsdId(label.NodeId), label.Device, label.Cluster, label.Shards);
         _log.Name = $"osd.{Identity.Id.Value}";
-        if (layout.Text.Length > 0) { _log.Warn($"this OSD keeps its size: {layout.Text}"); }
         if (_options.Secrets is { } secrets) { await OpenKeysAsync(label, secrets); }
         if (_options.GreetFirstNanos > 0 && await RefusalAsync() is { } refusal)
         {
@@ -131,6 +132,15 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             await claim.TakeAsync(Reactor, _seats[0].Device, label, AskForRecordAsync);
             EndWhenOvertakenAsync(claim, label).Forget();
         }
+        if (growsLater)
+        {
+            layout = await DeviceGrowth.OpenAsync(Reactor, _seats[0].Device, grows: true);
+            if (layout.Status != LabelStatus.Ok) { return layout.Text; }
+            label = layout.Label!;
+            // A copy of the key has moved to the new end.
+            if (_options.Secrets is not null) { await OpenKeysAsync(label, _options.Secrets); }
+        }
+        if (layout.Text.Length > 0) { _log.Warn($"this OSD keeps its size: {layout.Text}"); }
         for (int i = 0; i < _seats.Count; i++)
         {
             OsdShard shard = _opening = new(i, _seats[i], _options, Identity, this, _log);

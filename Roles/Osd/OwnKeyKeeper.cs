@@ -2,6 +2,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Access;
 using Google.Protobuf;
@@ -14,6 +15,9 @@ internal sealed class OwnKeyKeeper(NodeKeys keys, NodeKeyStore store, Log log)
 {
     private string _lastWhy = "";
     private bool _isRenewalAsked;
+
+    /// <summary>The authority that is known to have signed the certificate.</summary>
+    private PublicKey _signer;
 
     /// <summary>Makes a new key with the next heartbeat.</summary>
     public void AskForRenewal() => _isRenewalAsked = true;
@@ -36,7 +40,7 @@ internal sealed class OwnKeyKeeper(NodeKeys keys, NodeKeyStore store, Log log)
             _isRenewalAsked = false;
             Check(await store.RenewAsync());
         }
-        SigningKey? key = store.Next ?? (keys.IsCertified ? null : keys.Own?.Key);
+        SigningKey? key = store.Next ?? (keys.IsCertified && !HasFormerSigner() ? null : keys.Own?.Key);
         if (key is null || !keys.Known.CanCertify) { return; }
         // The monitors may have taken the new key, and their answer was lost.
         if (!mons.IsConnected && mons.Refusal.Length > 0) { store.ShowOther(); }
@@ -63,6 +67,16 @@ internal sealed class OwnKeyKeeper(NodeKeys keys, NodeKeyStore store, Log log)
         }
         _lastWhy = why;
         log.Warn($"{keys.Name} has no certificate for its key {key.Public} yet: {why}");
+    }
+
+    /// <summary>True if the monitors were lost, and new ones have another authority. Those that replace them in turn
+    /// would not believe the old certificate.</summary>
+    private bool HasFormerSigner()
+    {
+        KnownKeys known = keys.Known;
+        if (!known.HasMap || known.Authority.IsNone || known.Authority == _signer) { return false; }
+        if (keys.Own!.Certificate.IsSignedBy(known.Authority)) { _signer = known.Authority; }
+        return known.Authority != _signer;
     }
 
     private void Check(Errno written)

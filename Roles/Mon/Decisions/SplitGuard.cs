@@ -14,14 +14,20 @@ namespace Fastblock.Roles.Mon.Decisions;
 internal sealed class SplitGuard(MonFacts facts)
 {
     public const string LacksMapText = "this monitor replaces lost ones, and no OSD has brought the cluster's map: "
-        + "restart the OSDs once with --new-monitors, then run 'fastblock mon recover --force'";
+        + "restart the OSDs once with --new-monitors, then run 'fastblock mon recover --force'; if they are all "
+        + "lost, make a new cluster";
 
     /// <param name="rights">Null = the caller has all.</param>
     /// <returns>Null if the request may be decided.</returns>
     public MonVerdict? WhyNot(ControlRequest request, Caller caller, ClientInfo? rights, long nowNanos)
     {
-        if (IsAlwaysServed(request, caller)) { return null; }
-        if (facts.ReplacesLostMons) { return MonVerdict.WrongState(LacksMapText); }
+        bool isAlwaysServed = IsAlwaysServed(request, caller);
+        // The backup of an empty store could take the place of a good one.
+        if (facts.ReplacesLostMons && (!isAlwaysServed || request.MonBackup is not null))
+        {
+            return MonVerdict.WrongState(LacksMapText);
+        }
+        if (isAlwaysServed) { return null; }
         if (facts.OsdReports.HearsAny(nowNanos, facts.Options.OsdDownAfterNanos) || !facts.HasBootedOsds)
         {
             return null;

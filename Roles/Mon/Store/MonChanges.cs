@@ -118,7 +118,7 @@ internal sealed class MonChanges(MonStore store)
     /// <param name="allMonsKnow">True if all monitors have announced snapshots.</param>
     public void DoubtSnapshots(PoolId id, bool allMonsKnow)
     {
-        bool isKnown = allMonsKnow || store.Map.Cluster!.Has(ClusterFlag.Snapshots)
+        bool isKnown = allMonsKnow || store.Map.Cluster!.HasOwnLevel || store.Map.Cluster.Has(ClusterFlag.Snapshots)
             || store.Map.Images.Any(image => image.Unfinished is not null); // a monitor may be down
         if (isKnown && store.Map.TryGetPool(id, out PoolInfo? pool))
         {

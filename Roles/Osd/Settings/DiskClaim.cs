@@ -26,20 +26,24 @@ internal sealed record DiskClaim(string Machine, string? Host, bool IsForced)
     public async ReactorTask TakeAsync(Reactor reactor, IBlockDevice device, DeviceLabel label,
         Func<ReactorTask<OsdInfo?>> ask)
     {
-        string? marked = await MachineMark.ReadAsync(device, label.Device);
-        if (marked == Machine) { return; }
-        OsdInfo? osd = await ask();
-        Require(label.NodeId, marked, osd);
-        // Another machine may have come first while the monitors were asked.
-        string? now = await MachineMark.ReadAsync(device, label.Device);
-        if (now is not null && now != marked) { throw Overtaken(label.NodeId, now); }
-        Errno status = await MachineMark.WriteAsync(device, label.Device, Machine);
-        if (status is not Errno.None) { throw OperatorException.FromErrno(status, "osd: the disk cannot be written"); }
-        // Only one machine can say this, and all others wait.
-        bool isOwn = marked is null && LastMachineOf(osd) == Machine;
-        if (isOwn || Sabotage.Is(SabotageKind.DiskTakenAtOnce)) { return; }
+        MachineMark? mark = await MachineMark.ReadAsync(device, label.Device);
+        if (mark?.Machine != Machine)
+        {
+            OsdInfo? osd = await ask();
+            Require(label.NodeId, mark?.Machine, osd);
+            // Another machine may have come first while the monitors were asked.
+            MachineMark? now = await MachineMark.ReadAsync(device, label.Device);
+            if (now is not null && now.Machine != mark?.Machine) { throw Overtaken(label.NodeId, now.Machine); }
+            // Only one machine can say this, and all others wait.
+            bool isOwn = mark is null && LastMachineOf(osd) == Machine;
+            mark = new MachineMark(Machine, IsPending: !isOwn);
+            await WriteAsync(mark, device, label);
+        }
+        // A start that was cut short while it waited has left its mark pending.
+        if (!mark.IsPending || Sabotage.Is(SabotageKind.DiskTakenAtOnce)) { return; }
         await reactor.Delay(HandOverNanos);
         if (await FindRivalAsync(device, label) is { } rival) { throw Overtaken(label.NodeId, rival); }
+        await WriteAsync(new MachineMark(Machine), device, label);
     }
 
     /// <summary>Returns when another machine has taken the disk. The OSD must then end without a further write.
@@ -87,7 +91,13 @@ internal sealed record DiskClaim(string Machine, string? Host, bool IsForced)
         new(ExitCode.WrongState, $"{RefusalOf(id, machine)}. That machine has just taken it");
 
     private async ReactorTask<string?> FindRivalAsync(IBlockDevice device, DeviceLabel label) =>
-        await MachineMark.ReadAsync(device, label.Device) is { } marked && marked != Machine ? marked : null;
+        await MachineMark.ReadAsync(device, label.Device) is { Machine: string name } && name != Machine ? name : null;
+
+    private static async ReactorTask WriteAsync(MachineMark mark, IBlockDevice device, DeviceLabel label)
+    {
+        Errno status = await mark.WriteAsync(device, label.Device);
+        if (status is not Errno.None) { throw OperatorException.FromErrno(status, "osd: the disk cannot be written"); }
+    }
 
     private static string LastMachineOf(OsdInfo? osd) =>
         osd is { RunsOn.Length: > 0 } ? osd.RunsOn : osd?.PlacedOn ?? "";

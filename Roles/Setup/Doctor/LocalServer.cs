@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 
 namespace Fastblock.Roles.Setup.Doctor;
 
@@ -44,8 +45,9 @@ internal sealed record LocalServer(string Pid, string Role, string Device, List<
         if (at < words.Length && words[at..] is ["map", "serve", ..]) { return "fastblock\0map\0serve"; }
         if (at < words.Length && words[at..] is ["osd", "shared", ..]) { return "fastblock\0osd\0shared"; }
         if (at >= words.Length || words[at] is not ("osd" or "mon" or "vhost" or "nvmf" or "nbd")) { return ""; }
-        bool hasSubcommand = words[at] != "nbd" && at + 1 < words.Length && !words[at + 1].StartsWith('-');
-        if (hasSubcommand) { return ""; }
+        string next = words.ElementAtOrDefault(at + 1) ?? "-";
+        bool isImage = words[at] == "nbd" || next.Contains('/', StringComparison.Ordinal);
+        if (!isImage && !next.StartsWith('-')) { return ""; } // a subcommand
         string device = "";
         for (int i = at + 1; i < words.Length; i++)
         {

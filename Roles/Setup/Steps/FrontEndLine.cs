@@ -4,6 +4,7 @@ using System.IO;
 using System.Linq;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Setup.Doctor;
+using Fastblock.Roles.Setup.Local;
 
 namespace Fastblock.Roles.Setup.Steps;
 
@@ -27,6 +28,18 @@ internal sealed record FrontEndLine(string Folder, List<string> Options)
         line.Options.AddRange(line.Read("cmdline").TrimEnd('\0').Split('\0').Skip(1));
         _ = line.Options.Remove(role);
         return line;
+    }
+
+    /// <summary>Returns one of the host's own servers. It shows nothing if that does not run.</summary>
+    public static FrontEndLine Of(ThisHost host, Server server) => Of($"/proc/{ProcessOf(host, server)}", server.Role);
+
+    /// <returns>The id of the process of one of the host's own servers; "0" = it does not run.</returns>
+    public static string ProcessOf(ThisHost host, Server server)
+    {
+        if (host.Servers is SystemdServers) { return SystemdServers.PropertyOf(server, "MainPID"); }
+        string file = host.Files.PidOf(server);
+        bool isKnown = ProcessId.TryParse(File.Exists(file) ? File.ReadAllText(file) : "", out ProcessId id);
+        return isKnown && ChildProcess.IsAlive(id) ? $"{id.Pid}" : "0";
     }
 
     /// <summary>Returns the values of an option, in both of its spellings.</summary>

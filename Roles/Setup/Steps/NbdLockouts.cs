@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Net;
@@ -17,9 +16,6 @@ namespace Fastblock.Roles.Setup.Steps;
 internal sealed class NbdLockouts(FrontEndLine server, FastblockConfig config)
 {
     private const ushort PortDefault = 10809;
-
-    /// <summary>State of a connection in /proc/net/tcp.</summary>
-    private const string Established = "01";
 
     private readonly TrustedNetworks _trusted =
         TrustedNetworks.Of([.. server.ValuesOf(TrustedNetworks.OptionName)], config.Nbd.TrustNetwork);
@@ -61,11 +57,11 @@ internal sealed class NbdLockouts(FrontEndLine server, FastblockConfig config)
         bool admitsPlainText = !_hasKeys || Mode is "OFF" or "OFFER";
         if (!IPAddress.IsLoopback(at.Address) && admitsPlainText && _trusted.IsEmpty)
         {
-            lines.Add($"other machines are served at {at} without TLS, and would be refused: give them keys of "
-                + $"--tls-dir, or add {TrustedNetworks.OptionName} ADDR/BITS");
+            lines.Add($"it does not serve at {at} without TLS: use --listen 127.0.0.1 if no other machine needs it, "
+                + $"or give those keys of --tls-dir, or add {TrustedNetworks.OptionName} ADDR/BITS");
         }
         if (Mode is "REQUIRE") { return; }
-        foreach (string user in StrangersAt(at))
+        foreach (string user in LoopbackUsers.StrangersAt(server, at, _trusted))
         {
             lines.Add($"user {user} is connected to {at}, and would be refused without TLS: use --socket PATH "
                 + $"--socket-group GROUP, or add {TrustedNetworks.OptionName} 127.0.0.0/8");
@@ -74,30 +70,4 @@ internal sealed class NbdLockouts(FrontEndLine server, FastblockConfig config)
 
     private bool IsShared(string socket) => Libc.stat(server.PathOf(socket), out FileStatus status) == 0
         && ((UnixFileMode)status.Mode & (UnixFileMode.GroupWrite | UnixFileMode.OtherWrite)) != 0;
-
-    /// <summary>Returns the ids of the other users who are connected to an address over loopback.</summary>
-    private SortedSet<string> StrangersAt(NetAddress at)
-    {
-        SortedSet<string> users = new(StringComparer.Ordinal);
-        string own = server.User;
-        foreach (string row in (server.Read("net/tcp") + server.Read("net/tcp6")).Split('\n'))
-        {
-            string[] words = row.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (words is not [_, string local, string remote, Established, _, _, _, string user, ..]) { continue; }
-            NetAddress to = AddressOf(remote);
-            bool isClient = to.Port == at.Port && (at.IsWildcard || to.Address.Equals(at.Address));
-            bool isAdmitted = user == "0" || user == own || _trusted.Contains(AddressOf(local).Address);
-            if (isClient && IPAddress.IsLoopback(to.Address) && !isAdmitted) { _ = users.Add(user); }
-        }
-        return users;
-    }
-
-    /// <summary>Reads 0100007F:2A39 as 127.0.0.1:10809. The kernel prints an address as words of 32 bits.</summary>
-    private static NetAddress AddressOf(string text)
-    {
-        string[] parts = text.Split(':');
-        IPAddress address = new([.. Convert.FromHexString(parts[0]).Chunk(4).SelectMany(Enumerable.Reverse)]);
-        return new NetAddress(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address,
-            ushort.Parse(parts[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture));
-    }
 }

@@ -4,6 +4,7 @@ using System.IO;
 using System.Linq;
 using System.Net;
 using Fastblock.Native.Linux;
+using Fastblock.Net.Transport;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
@@ -18,11 +19,12 @@ namespace Fastblock.Roles.Setup.Steps;
 /// <param name="ownHost">NQN of this machine as an NVMe host; empty = it has none.</param>
 internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
 {
-    /// <summary>Throws if a restart of this host's gateway would lock hosts out, and names each remedy.</summary>
+    private const ushort PortDefault = 4420;
+
+    /// <summary>Throws if a start of this host's gateway would lock hosts out, and names each remedy.</summary>
     /// <param name="name">Name of this host in the cluster.</param>
     public static void RequireNone(ThisHost host, string name)
     {
-        if (!host.Servers.Running().Contains(Server.Nvmf)) { return; }
         ClusterMap map = host.Cluster.Read(session => session.GatewaysAsync());
         GatewayInfo? gateway = map.Fabrics.TryGetGateway(name, out GatewayInfo? named) ? named
             : map.Fabrics.Gateways.FirstOrDefault(one => one.IsAlive && one.Host == HostName.Full);
@@ -30,13 +32,17 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
             new NoteFile(host.Files.EnvironmentOf(Server.Nvmf)).ArgumentsOf(HostServers.OptionsVariable);
         NvmfConfig config = host.Cluster.Config().Nvmf;
         NvmeLockouts lockouts = new(map, OwnHostOf(host.Files));
+        bool hasStrangers = HasStrangers(FrontEndLine.Of(host, Server.Nvmf), config);
         List<string> lines = [];
         if (ImageIn(options) is not null)
         {
             bool isOlder = UpgradeCheck.RunsOlder(host, Server.Nvmf.Role);
-            if (isOlder) { lines = OfImage(options, config, host.Files.EnvironmentOf(Server.Nvmf)); }
+            if (isOlder) { lines = OfImage(options, config, host.Files.EnvironmentOf(Server.Nvmf), hasStrangers); }
         }
-        else if (gateway is not null) { lines = lockouts.At(gateway, HasTrust(options, config), host.Files.Config); }
+        else if (gateway is not null)
+        {
+            lines = lockouts.At(gateway, HasTrust(options, config), host.Files.Config, hasStrangers);
+        }
         if (lines.Count == 0) { return; }
         throw new OperatorException(ExitCode.WrongState,
             "restart: no server was stopped, because this host's gateway would lock out NVMe hosts:\n  "
@@ -46,19 +52,24 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
     /// <summary>Returns a line for each loss at a gateway of 0.4.0 that the operator has started.</summary>
     public static List<string> OfProcess(ThisHost host, FrontEndLine process, NvmfConfig config)
     {
-        if (ImageIn(process.Options) is not null) { return OfImage(process.Options, config, "its command line"); }
+        bool hasStrangers = HasStrangers(process, config);
+        if (ImageIn(process.Options) is not null)
+        {
+            return OfImage(process.Options, config, "its command line", hasStrangers);
+        }
         ClusterMap map = host.Cluster.Read(session => session.GatewaysAsync());
         NvmeLockouts lockouts = new(map, OwnHostOf(host.Files));
         string? name = process.ValuesOf("--name").LastOrDefault();
         IEnumerable<GatewayInfo> gateways = map.Fabrics.Gateways
             .Where(one => name is null ? one.IsAlive && one.Host == HostName.Full : one.Name == name);
         bool hasTrust = HasTrust(process.Options, config);
-        return [.. gateways.SelectMany(one => lockouts.At(one, hasTrust, "its configuration")).Distinct()];
+        return [.. gateways.SelectMany(one => lockouts.At(one, hasTrust, "its configuration", hasStrangers)).Distinct()];
     }
 
     /// <summary>Returns a line for each loss at a gateway of 0.4.0 that serves a single image.</summary>
     /// <param name="file">Path of the file with its options.</param>
-    public static List<string> OfImage(List<string> options, NvmfConfig config, string file)
+    /// <param name="hasStrangers">See <see cref="HasStrangers"/>.</param>
+    public static List<string> OfImage(List<string> options, NvmfConfig config, string file, bool hasStrangers = false)
     {
         List<string> lines = [];
         string? image = ImageIn(options);
@@ -67,9 +78,7 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
             lines.Add($"{image} would get another NQN: add --nqn to {file}, with the one that 'nvme list-subsys' shows "
                 + "on its hosts");
         }
-        IReadOnlyList<string> listen =
-            FrontEndLine.ValuesOf(options, "--listen") is { Count: > 0 } given ? given : config.Listen;
-        bool isLocal = listen.All(one =>
+        bool isLocal = !hasStrangers && ListenOf(options, config).All(one =>
             one.StartsWith("127.", StringComparison.Ordinal) || one.StartsWith("[::1]", StringComparison.Ordinal));
         if (!isLocal && !HasTrust(options, config) && FrontEndLine.ValuesOf(options, "--secret-file").Count == 0)
         {
@@ -83,15 +92,17 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
     /// <param name="hasTrust">True if the gateway will start with trusted networks. The monitors do not know the
     /// addresses of hosts, so these are taken to be right.</param>
     /// <param name="config">Path of the gateway's settings.</param>
-    public List<string> At(GatewayInfo gateway, bool hasTrust, string config)
+    /// <param name="hasStrangers">See <see cref="HasStrangers"/>.</param>
+    public List<string> At(GatewayInfo gateway, bool hasTrust, string config, bool hasStrangers = false)
     {
         List<string> lines = [];
         if (gateway.NeedsProof) { return lines; } // it refuses those hosts already
-        bool isLocal = gateway.RdmaAddresses.Count == 0
-            && gateway.Addresses.All(one => IPAddress.IsLoopback(one.Address));
+        // Over TCP, the kernel vouches for the connections of root and of the gateway's own user.
+        bool isVouched = gateway.RdmaAddresses.Count == 0 && !hasStrangers;
+        bool isLocal = isVouched && gateway.Addresses.All(one => IPAddress.IsLoopback(one.Address));
         if (!hasTrust && !isLocal)
         {
-            foreach (SubsystemInfo subsystem in map.Fabrics.Subsystems) { AddHosts(lines, subsystem, gateway); }
+            foreach (SubsystemInfo subsystem in map.Fabrics.Subsystems) { AddHosts(lines, subsystem, isVouched); }
         }
         if (lines.Count > 0)
         {
@@ -101,6 +112,14 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         foreach (SubsystemInfo subsystem in map.Fabrics.Subsystems) { AddVolumes(lines, subsystem); }
         return lines;
     }
+
+    /// <summary>True if another user of this machine, such as that of QEMU, is connected over loopback.</summary>
+    internal static bool HasStrangers(FrontEndLine gateway, NvmfConfig config) =>
+        ListenOf(gateway.Options, config).Any(text => NetAddress.TryParse(text.Trim(), PortDefault, out NetAddress? at)
+            && LoopbackUsers.StrangersAt(gateway, at, TrustedNetworks.Of([], [])).Count > 0);
+
+    private static IReadOnlyList<string> ListenOf(List<string> options, NvmfConfig config) =>
+        FrontEndLine.ValuesOf(options, "--listen") is { Count: > 0 } given ? given : config.Listen;
 
     private static bool HasTrust(List<string> options, NvmfConfig config) =>
         config.TrustNetwork.Count > 0 || FrontEndLine.ValuesOf(options, TrustedNetworks.OptionName).Count > 0;
@@ -138,13 +157,12 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         }
     }
 
-    private void AddHosts(List<string> lines, SubsystemInfo subsystem, GatewayInfo gateway)
+    private void AddHosts(List<string> lines, SubsystemInfo subsystem, bool isVouched)
     {
         string name = NameOf(subsystem);
         foreach (string host in subsystem.Hosts)
         {
-            // Over TCP, the kernel vouches for this machine's own connections.
-            bool isOwn = host == ownHost && gateway.RdmaAddresses.Count == 0;
+            bool isOwn = host == ownHost && isVouched;
             if (isOwn || subsystem.TryGetSecured(host, out _)) { continue; }
             lines.Add($"host {host} of subsystem {name} has no secret: run 'fastblock subsystem allow {name} "
                 + $"{ShellText.Quote(host)} --new-secret', and connect it anew");

@@ -37,9 +37,10 @@ internal static class OtherFrontEnds
             FastblockConfig config = line.FindConfig() is { } path ? ConfigReader.Load(line.PathOf(path)) : new();
             if (server.Role == "nbd") { return new NbdLockouts(line, config).Find(); }
             if (!UpgradeCheck.RunsOlder(host, server.Role)) { return []; }
-            if (server.Role == "vhost") { return OfVhost(line); }
-            bool isOurs = IsUnit(line, Server.Nvmf) || ProcessOf(host.Files, Server.Nvmf) == server.Pid;
-            return isOurs ? [] : NvmeLockouts.OfProcess(host, line, config.Nvmf);
+            // 'restart' refuses to lock out the clients of the servers that it restarts.
+            Server own = server.Role == "vhost" ? Server.Vhost : Server.Nvmf;
+            if (IsUnit(line, own) || FrontEndLine.ProcessOf(host, own) == server.Pid) { return []; }
+            return own == Server.Vhost ? OfVhost(line) : NvmeLockouts.OfProcess(host, line, config.Nvmf);
         }
         catch (OperatorException failure)
         {
@@ -50,9 +51,9 @@ internal static class OtherFrontEnds
     /// <summary>Returns a line if the group of a vhost server would lose its sockets.</summary>
     internal static List<string> OfVhost(FrontEndLine line)
     {
-        bool hasGroup = line.ValuesOf("--socket-group").Count > 0 || IsUnit(line, Server.Vhost);
+        bool hasGroup = line.ValuesOf("--socket-group").Count > 0;
         return hasGroup || !line.LetsGroupWrite ? []
-            : ["its group may use the disks' sockets, and would be refused: if QEMU needs that, add --socket-group"];
+            : ["its group would lose the disks' sockets: if QEMU needs them, add --socket-group GROUP"];
     }
 
     /// <summary>A host in a folder has only the processes that use its configuration.</summary>
@@ -61,9 +62,6 @@ internal static class OtherFrontEnds
 
     private static bool IsUnit(FrontEndLine line, Server server) =>
         line.Read("cgroup").Split('\n').Any(row => row.EndsWith($"/{server.Unit}", StringComparison.Ordinal));
-
-    private static string ProcessOf(HostLayout files, Server server) => File.Exists(files.PidOf(server))
-        && ProcessId.TryParse(File.ReadAllText(files.PidOf(server)), out ProcessId id) ? $"{id.Pid}" : "";
 
     private static bool IsSameFile(string one, string other) => Libc.stat(one, out FileStatus first) == 0
         && Libc.stat(other, out FileStatus second) == 0 && (first.Device, first.Inode) == (second.Device, second.Inode);

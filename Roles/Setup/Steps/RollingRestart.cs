@@ -79,7 +79,8 @@ internal sealed class RollingRestart(ThisHost host)
             _ = stopped.RemoveAll(gone.Contains);
             if (unfinished is not null && gone.Contains(unfinished)) { NoteRenewing(unfinished = null, 0); }
         }
-        stopped.ForEach(_servers.Start);
+        // A gateway that starts would refuse its hosts before they are named.
+        stopped.FindAll(server => server != Server.Nvmf).ForEach(_servers.Start);
         if (!isForced)
         {
             OtherFrontEnds.TellLockouts(host);
@@ -87,9 +88,10 @@ internal sealed class RollingRestart(ThisHost host)
             {
                 DeviceFile.RequireDurable(_servers.DeviceOf(server), "restart: nothing was stopped");
             }
-            NvmeLockouts.RequireNone(host, Name);
+            if (running.Union(stopped).Contains(Server.Nvmf)) { NvmeLockouts.RequireNone(host, Name); }
             UpgradeCheck.RequireSocketGroup(host, running);
         }
+        if (stopped.Contains(Server.Nvmf)) { _servers.Start(Server.Nvmf); }
         foreach (Server server in running.Union(stopped).Where(server => IsUnknown(server, map)).ToArray())
         {
             ClusterCalls.Tell($"{server.Name} is passed over: the cluster does not have it. If it was removed, stop "

@@ -40,18 +40,20 @@ internal static class UpgradeCheck
         };
     }
 
-    /// <summary>Refuses to restart vhost with a unit of the operator's that opens the sockets by its umask.</summary>
+    /// <summary>Refuses to restart a vhost server that opens its sockets to a group by its umask.</summary>
     public static void RequireSocketGroup(ThisHost host, List<Server> running)
     {
-        if (host.Servers is not SystemdServers || !running.Contains(Server.Vhost)) { return; }
-        string pid = SystemdServers.PropertyOf(Server.Vhost, "MainPID");
-        string line = SystemdServers.PropertyOf(Server.Vhost, "ExecStart")
-            + new NoteFile(host.Files.EnvironmentOf(Server.Vhost))[HostServers.OptionsVariable];
-        bool losesGroup = FrontEndLine.Of($"/proc/{pid}", Server.Vhost.Role).LetsGroupWrite
+        if (!running.Contains(Server.Vhost)) { return; }
+        string file = host.Files.EnvironmentOf(Server.Vhost);
+        string line = new NoteFile(file)[HostServers.OptionsVariable]
+            + (host.Servers is SystemdServers ? SystemdServers.PropertyOf(Server.Vhost, "ExecStart") : "");
+        bool losesGroup = FrontEndLine.Of(host, Server.Vhost).LetsGroupWrite
             && !line.Contains("--socket-group", StringComparison.Ordinal);
         if (!losesGroup || !RunsOlder(host, Server.Vhost.Role)) { return; }
+        string place = host.Servers is SystemdServers ? $"ExecStart of {Server.Vhost.Unit}"
+            : $"{HostServers.OptionsVariable} in {file}";
         throw new OperatorException(ExitCode.WrongState, "restart: nothing was stopped, because guests would lose the "
-            + $"sockets of their disks: add --socket-group with the group of QEMU to ExecStart of {Server.Vhost.Unit}");
+            + $"sockets of their disks: add --socket-group with the group of QEMU to {place}");
     }
 
     /// <summary>True if a front end with this role runs an earlier release on this machine.</summary>

@@ -178,7 +178,8 @@ internal sealed class ClientKeys : IKeyRing, IDisposable
         }
         return isSameCluster
             ? $"{certificate.Name} does not prove that it belongs to cluster {certificate.Issuer}: either it is an "
-                + $"impostor, or key file {key.Place} is damaged"
+                + $"impostor, or key file {key.Place} is damaged. If the monitors were made anew, it needs 'fastblock "
+                + "auth refresh'"
             : $"{certificate.Name} belongs to cluster {certificate.Issuer}, but key file {key.Place} is for cluster "
                 + $"{key.File.Cluster}";
     }

@@ -145,21 +145,6 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Same("vol/used", "used");
     }
 
-    [Needs("losetup")]
-    public void A_read_only_device_is_imported_although_it_is_in_use()
-    {
-        rig.MakeDisk("frozen", Mib, (0, 4096));
-        Shell.RunOrSkip("losetup", "--find", "--read-only", rig.PathOf("frozen"));
-        string loop = rig.Try("losetup -nO NAME -j frozen").Ok().Output.Trim();
-        try
-        {
-            using OpenFile claim = OpenFile.At(loop, Libc.O_RDONLY | Libc.O_EXCL);
-            rig.Run($"fastblock image import {loop} vol/frozen");
-        }
-        finally { rig.Run($"losetup -d {loop}"); }
-        rig.Same("vol/frozen", "frozen");
-    }
-
     [Needs("qemu-img")]
     public void Bad_input_leaves_nothing_that_looks_complete()
     {

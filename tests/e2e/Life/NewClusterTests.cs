@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Text.RegularExpressions;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -43,6 +44,36 @@ public sealed class NewClusterTests : IDisposable
         Assert.Equal(["encrypt"],
             _cluster.Cli("status", "--json").Json().GetProperty("flags").EnumerateArray().Select(f => f.GetString()));
         Assert.DoesNotContain("AUTH_", _cluster.Cli("health").Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Its_monitor_can_be_replaced_twice_without_a_backup()
+    {
+        _ = _cluster.Cli("mon", "mkfs", "--device", At("mon.img")).Ok();
+        Start("mon.0", "mon", "--device", At("mon.img"));
+        _ = _cluster.Cli("osd", "mkfs", "--device", At("osd.img"), "--size", "300M").Ok();
+        string[] osd = ["osd", "--device", At("osd.img"), "--public-address", "127.0.0.1:0"];
+        Start("osd.0", osd);
+        _cluster.UntilOsdsUp(1);
+        _ = _cluster.Cli("pool", "create", "vol", "--replicas", "1", "--pgs", "1").Ok();
+        _ = _cluster.Cli("image", "create", "vol/a", "--size", "1M").Ok();
+        _ = _cluster.Cli("bench", "rw", "vol/a", "--rw", "write", "--time", "1").Ok();
+        foreach (string rescue in (string[])[At("first.key"), At("second.key")])
+        {
+            _ = _cluster.KillHard("mon.0", "osd.0");
+            File.Delete(At("mon.img"));
+            _ = _cluster.Cli("mon", "mkfs", "--replaces", At("fastblock.key"), "--device", At("mon.img"),
+                "--out", rescue).Ok();
+            Start("mon.0", "mon", "--device", At("mon.img"));
+            int signed = Regex.Count(File.ReadAllText(At("logs/osd.0.log")), "has the key");
+            Start("osd.0", [.. osd, "--new-monitors"]);
+            Shell.Until("the recovery", () => _cluster.Cli("mon", "recover", "--force", "--key", rescue).Code == 0);
+            _ = _cluster.Cli("auth", "refresh", At("fastblock.key"), "--key", rescue).Ok();
+            Shell.Until("a new certificate",
+                () => Regex.Count(File.ReadAllText(At("logs/osd.0.log")), "has the key") > signed);
+            _cluster.UntilOsdsUp(1);
+            _ = _cluster.Cli("image", "info", "vol/a").Ok();
+        }
     }
 
     [Fact]

@@ -30,6 +30,12 @@ public sealed class SharedDiskTests
         host.Program(onOther).Refused(5, "It still runs there");
         host.Program([.. onOther, "--take-disk"]).Refused(1, "It still runs there");
 
+        using (FileStream file = File.OpenWrite(folder.File("disk"))) { file.SetLength(2 * DiskBytes); }
+        _ = Shell.Run("losetup", "--set-capacity", twin.Path).Ok();
+        string label = LabelOf(twin);
+        host.Program([.. onOther, "--grow"]).Refused(5, "It still runs there");
+        Assert.Equal(label, LabelOf(twin));
+
         DetachedServers servers = new(host.Files, "h1");
         servers.Stop(Server.Osd(0));
         AwaitOsd(host, "down");
@@ -39,8 +45,10 @@ public sealed class SharedDiskTests
 
         _ = host.Cli("osd", "move", "0", "--host", "other").Ok();
         string[] enter = net.Enter("h1");
-        using Process moved = Shell.Start(enter[0], [.. enter[1..], .. onOther]);
+        using Process moved = Shell.Start(enter[0], [.. enter[1..], .. onOther, "--grow"]);
         AwaitOsd(host, "up");
+        Assert.NotEqual(label, LabelOf(twin));
+        _ = Shell.Run("losetup", "--set-capacity", disk.Path).Ok();
         host.Cli("osd", "--device", disk.Path).Refused(5, "osd.0 on other");
 
         // An operator who cannot reach the monitors is wrong about the other machine.
@@ -49,6 +57,9 @@ public sealed class SharedDiskTests
         Shell.Until("the former machine to give the disk up", () => moved.HasExited);
         Assert.Contains("That machine has just taken it", moved.StandardError.ReadToEnd());
     }
+
+    private static string LabelOf(LoopDisk disk) => Shell.Run("sh", "-c",
+        "dd if=$0 bs=4096 count=1 iflag=direct status=none | od -x", disk.Path).Ok().Output;
 
     private static void AwaitOsd(LabHost host, string state) => Shell.Until($"osd.0 to be {state}",
         () => host.Cli("osd", "ls", "--json").Json()[0].GetProperty("up").GetBoolean() == (state == "up"));

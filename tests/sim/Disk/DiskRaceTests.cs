@@ -12,8 +12,8 @@ using Xunit;
 
 namespace Fastblock.Tests.Sim.Disk;
 
-/// <summary>Goal: of the machines that see one disk, never two run its OSD. Method: three start it at random moments.
-/// </summary>
+/// <summary>Goal: of the machines that see one disk, never two run its OSD. Method: three start it at random moments,
+/// and one of them may have been killed during an earlier start.</summary>
 public sealed class DiskRaceTests
 {
     private const long Second = Units.NanosPerSecond;
@@ -58,7 +58,7 @@ public sealed class DiskRaceTests
                 Device = new Guid(2, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11),
             };
             DeviceLabel label = (await LabelledDevice.FormatAsync(seat.Reactor, port, options)).Label!;
-            if (isMarked) { _ = await MachineMark.WriteAsync(port, label.Device, "a"); }
+            if (isMarked) { _ = await new MachineMark("a").WriteAsync(port, label.Device); }
             foreach (string machine in (string[])["a", "b", "c"]) { RunOsdAsync(machine, label).Start(); }
         }
 
@@ -68,6 +68,8 @@ public sealed class DiskRaceTests
             await seat.Reactor.Delay(world.Prng.Between(1, seed % 2 == 0 ? 8 * Second : Units.NanosPerMilli));
             DiskClaim claim = new(machine, Host: null, IsForced: false);
             OsdInfo? known = isMarked || machine == "a" ? record : null;
+            bool wasCutShort = machine == "b" && isMarked && seed % 3 == 0;
+            if (wasCutShort) { _ = await new MachineMark("b", IsPending: true).WriteAsync(port, label.Device); }
             try
             {
                 await claim.TakeAsync(seat.Reactor, port, label, async () => known);

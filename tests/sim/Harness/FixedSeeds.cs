@@ -145,7 +145,8 @@ internal static class FixedSeeds
         // a leader misses the map with a snapshot, and then the monitor stops;
         // one core's writes fail while a comparison of another waits for room
         ["writers"] = [701322, 707022],
-        ["rebalance"] = [5291], // an OSD goes down just after it has kept a replica that has moved
+        // An OSD goes down just after it has kept a replica that has moved. A torn tail waits for a lost device.
+        ["rebalance"] = [5291, 2018],
         ["brim"] = [774, 1516, 1672], // a paused voter beside a shunned one; idle leaders with old grants
         // entries of several leaders meet the last room of a follower (two seeds); a write follows a pending trim;
         // a trim comes during a move; an object folds while its discard is pending

@@ -53,6 +53,9 @@ public sealed class FoundingKeysTests
         ControlReply refusal = world.Ask(MonWorld.NewOsdRequest(0), asker: admin);
         Assert.Equal(ControlStatus.StatusWrongState, refusal.Status);
         Assert.Contains("--new-monitors", refusal.Text);
+        Assert.Equal(ControlStatus.StatusWrongState, world.Ask(new() { MonBackup = new() }, asker: admin).Status);
+        ControlRequest recover = new() { MonRecover = new() { Force = true, WithoutOsds = true } };
+        Assert.Equal(ControlStatus.StatusWrongState, world.Ask(recover, asker: admin).Status);
     }
 
     /// <returns>The administrator's key.</returns>

@@ -64,6 +64,10 @@ public sealed class NbdLockoutTests : IDisposable
             + Row("0100007F:2A39", "06", 35) + Row("0100007F:0050", "01", 36));
         File.WriteAllText($"{_process}/net/tcp6", Row($"{Six}:2A39", "01", 34));
         Require(losses, $"vol/x {options}".Trim());
+        FrontEndLine gateway = Started("nvmf", "vol/x --nqn n --listen 127.0.0.1:80");
+        Assert.True(NvmeLockouts.HasStrangers(gateway, new()));
+        Assert.Contains("no secret", Assert.Single(NvmeLockouts.OfImage(gateway.Options, new(), "", true)));
+        Assert.False(NvmeLockouts.HasStrangers(Started("nvmf", "vol/x"), new()));
 
         static string Row(string remote, string state, int user) =>
             $"   0: 0100007F:9C40 {remote} {state} 00000000:00000000 00:00000000 00000000  {user}        0 4711 1\n";

@@ -8,11 +8,10 @@ namespace Fastblock.Roles.Cli.Copy.Files;
 /// a device does not show afterwards that it has changed.</summary>
 internal static class DeviceClaim
 {
-    /// <summary>Refuses a writable device that the kernel uses, and prevents its mounting until the file is closed.
-    /// </summary>
+    /// <summary>Refuses a device that the kernel uses, and prevents its mounting until the file is closed.</summary>
     public static void KeepMountsOut(InputFile file)
     {
-        if (!file.IsWritableDevice) { return; }
+        if (!file.IsDevice) { return; }
         // The descriptor names the device even if it came as stdin.
         int fd = Libc.open($"/proc/self/fd/{file.Fd}", Libc.O_RDONLY | Libc.O_EXCL | Libc.O_CLOEXEC, 0);
         if (fd >= 0)
@@ -23,7 +22,7 @@ internal static class DeviceClaim
         // A user who may not open the device itself can still read an inherited descriptor.
         if (Libc.LastErrno != Errno.Busy) { return; }
         throw new OperatorException(ExitCode.WrongState, $"{file.Name} is mounted or in use by LVM, RAID or another "
-            + "program, so a copy could mix several moments: end that use ('lsblk' shows it), or import a read-only "
-            + "snapshot of the device");
+            + "program, so a copy could mix several moments: end that use ('lsblk' shows it), or import a snapshot "
+            + "of the device");
     }
 }

@@ -50,9 +50,6 @@ internal sealed class InputFile : IDisposable
     public bool IsDevice { get; private set; }
     public int Fd => _file.Fd;
 
-    /// <summary>True for a block device that takes writes.</summary>
-    public bool IsWritableDevice => IsDevice && !_file.IsReadOnlyDevice();
-
     /// <summary>Size of the sectors of a block device that is read as it is; otherwise 512.</summary>
     public int DeviceSectorBytes => IsDevice && !IsUnpacked ? _file.SectorBytes() : Units.SectorBytes;
 

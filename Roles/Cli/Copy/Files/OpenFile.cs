@@ -10,7 +10,7 @@ internal sealed unsafe class OpenFile : IDisposable
 {
     private const short CanRead = 1, CanWrite = 4;
     private const uint OwnerOnly = 0x180;
-    private const nuint BLKROGET = 0x125E, BLKSSZGET = 0x1268;
+    private const nuint BLKSSZGET = 0x1268;
 
     public OpenFile(int fd, string name)
     {
@@ -92,14 +92,6 @@ internal sealed unsafe class OpenFile : IDisposable
         int bytes = 0;
         Require(Libc.ioctl(Fd, BLKSSZGET, &bytes));
         return bytes;
-    }
-
-    /// <summary>True if a block device takes no writes.</summary>
-    public bool IsReadOnlyDevice()
-    {
-        int isReadOnly = 0;
-        Require(Libc.ioctl(Fd, BLKROGET, &isReadOnly));
-        return isReadOnly != 0;
     }
 
     /// <summary>Locks the file until it is closed. A file system without locks counts as a success.</summary>

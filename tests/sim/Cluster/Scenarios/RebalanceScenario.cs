@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -184,7 +185,30 @@ internal class RebalanceScenario : ClusterScenario
         await SayAsync($"swap {old}", new ControlRequest { OsdMark = new OsdMarkRequest { Ids = { old } } });
         _ = _out.Add(old);
         _ = _swapped.Add(old);
+        WatchForDoubts(old);
         await seat.Reactor.Delay(Units.NanosPerSecond);
+    }
+
+    /// <summary>A PG waits for a lost device if a power cut has torn the log of a second replica. The operator then
+    /// does what health says.</summary>
+    private void WatchForDoubts(uint lost) => World.Schedule(Units.NanosPerSecond, () =>
+    {
+        if (!Holds(lost) || !_mon!.Map.TryGetOsd(new OsdId(lost), out _)) { return; }
+        bool isHeldUp = Osds.Where(osd => osd.IsStarted).SelectMany(osd => osd.Server!.Shards)
+            .SelectMany(shard => shard.Pgs).Any(pg => pg.Group is { IsInDoubt: true });
+        if (isHeldUp) { _seat!.Do(() => FollowHealthAsync(lost).Forget()); }
+        WatchForDoubts(lost);
+    });
+
+    private async ReactorTask FollowHealthAsync(uint lost)
+    {
+        ControlReply reply = await _mon!.RequestAsync(new ControlRequest { Health = new() }, Units.NanosPerSecond);
+        bool isAwaited = reply.HealthResult?.Items.Any(item => item.Code == "OSD_AWAITED"
+            && item.Details.Any(line => line.StartsWith($"osd.{lost} ", StringComparison.Ordinal))) is true;
+        if (!isAwaited) { return; }
+        _ = _done.Append($" give up {lost}");
+        _ = await _mon.RequestAsync(new ControlRequest { OsdRemove = new() { Id = lost, Force = true } },
+            Units.NanosPerSecond);
     }
 
     /// <summary>Out, until nothing is there any more, then off, then gone for ever.</summary>

@@ -32,13 +32,19 @@ public sealed class RecoveryTests : SnapFixture
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_loss_is_noted_before_the_first_snapshot_unless_a_monitor_is_older(bool allMonsKnow)
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void A_loss_is_noted_before_the_first_snapshot_unless_a_monitor_may_be_older(bool allMonsKnow,
+        bool hasOwnLevel)
     {
+        ClusterInfo cluster = Mon.Map.Cluster! with { Level = hasOwnLevel ? Levels.Own : Levels.Previous };
+        MonChanges level = new(Mon.Store);
+        level.Put(MapKeys.Cluster, cluster.ToBytes());
+        Mon.Apply(level);
         MonChanges changes = new(Mon.Store);
         changes.DoubtSnapshots(Image(A).Pool, allMonsKnow);
-        Assert.Equal(allMonsKnow, changes.Has(MapKeys.Pool(Image(A).Pool)));
+        Assert.Equal(allMonsKnow || hasOwnLevel, changes.Has(MapKeys.Pool(Image(A).Pool)));
     }
 
     [Fact]
