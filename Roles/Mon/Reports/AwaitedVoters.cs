@@ -47,8 +47,12 @@ internal static class AwaitedVoters
         List<PgMember> voters = [.. pg.Voters.Union(outgoing)];
         List<PgMember> present = voters.FindAll(Votes);
         if (!present.Exists(voter => facts.StatOf(pg, voter)!.InDoubt)) { return []; }
-        // The target may be in force, under a leader that did not live to report it.
-        bool hasTarget = pg.IsSettled || IsMajority(pg.Members, Votes);
+        // The target may be in force, under a leader that did not live to report it. The running replicas go by their
+        // own logs, so that matters only if one of them has a newer configuration.
+        ulong reported = pg.Reported?.Index ?? 0;
+        bool mayHaveMoved = !pg.IsSettled
+            && pg.Holders.Any(member => facts.IsUp(member) && facts.StatOf(pg, member)?.ConfigIndex > reported);
+        bool hasTarget = !mayHaveMoved || IsMajority(pg.Members, Votes);
         bool hasMajority = IsMajority(pg.Voters, Votes) && (outgoing.Count == 0 || IsMajority(outgoing, Votes));
         bool mayGetPermit = voters.Count == 2 && pg.MayGoAlone(present[0]);
         if (!hasTarget || !(hasMajority || mayGetPermit)) { return []; }

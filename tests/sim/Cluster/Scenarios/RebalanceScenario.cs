@@ -194,9 +194,9 @@ internal class RebalanceScenario : ClusterScenario
     private void WatchForDoubts(uint lost) => World.Schedule(Units.NanosPerSecond, () =>
     {
         if (!Holds(lost) || !_mon!.Map.TryGetOsd(new OsdId(lost), out _)) { return; }
-        bool isHeldUp = Osds.Where(osd => osd.IsStarted).SelectMany(osd => osd.Server!.Shards)
+        bool isAnyInDoubt = Osds.Where(osd => osd.IsStarted).SelectMany(osd => osd.Server!.Shards)
             .SelectMany(shard => shard.Pgs).Any(pg => pg.Group is { IsInDoubt: true });
-        if (isHeldUp) { _seat!.Do(() => FollowHealthAsync(lost).Forget()); }
+        if (isAnyInDoubt) { _seat!.Do(() => FollowHealthAsync(lost).Forget()); }
         WatchForDoubts(lost);
     });
 
