@@ -211,8 +211,15 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
     {
         try
         {
-            if (await RepoIdentity.TryEachOperationAsync(repo)) { return; }
-            Notice.Tell($"{repo.Store.Location} refuses deletions, so expired backups keep their space");
+            if (!await RepoIdentity.TryEachOperationAsync(repo))
+            {
+                Notice.Tell($"{repo.Store.Location} refuses deletions, so expired backups keep their space");
+            }
+            else if (repo.Store is S3Store { KeepsVersions: true })
+            {
+                Notice.Tell($"{repo.Store.Location} keeps old versions, so expired backups free their space only if "
+                    + "a lifecycle rule deletes noncurrent versions");
+            }
         }
         catch (StoreException error) when (error.Fault is StoreFault.Denied or StoreFault.Full && !IsNew
             && !setup.Plans.Any(plan => plan.Record.Repo == _old?.Id))

@@ -13,9 +13,12 @@ internal static class RepoAddress
 {
     private const string Scheme = "s3://";
 
+    /// <summary>About ten certificates. The monitors store them with the credentials in one record.</summary>
+    private const int MaxCaChars = 16_000;
+
     private static readonly Option<string?> Endpoint = new("--endpoint")
     {
-        Description = "The S3 server, for example https://s3.eu-west-1.amazonaws.com.",
+        Description = "The S3 server, for example s3.eu-west-1.amazonaws.com. Without a scheme it is https://.",
         HelpName = "URL",
     };
 
@@ -27,13 +30,13 @@ internal static class RepoAddress
 
     private static readonly Option<string?> Credentials = new("--credentials")
     {
-        Description = "File with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...",
+        Description = "File with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..., or a mounted Secret.",
         HelpName = "FILE",
     };
 
     private static readonly Option<string?> Ca = new("--ca")
     {
-        Description = "Certificate of the authority that has signed the server's. By default those of the system.",
+        Description = "Certificate of the server, or of an authority above it. By default those of the system.",
         HelpName = "FILE",
     };
 
@@ -54,7 +57,10 @@ internal static class RepoAddress
         {
             throw Usage($"{option.Name} is for s3://BUCKET/PREFIX, not for a folder");
         }
-        return ObjectStores.WhyInvalid(access) is { } wrong ? throw Usage(wrong) : access;
+        if (ObjectStores.WhyInvalid(access) is { } wrong) { throw Usage(wrong); }
+        bool isBundle = parsed.GetValue(Ca) is not null && access.Ca.Length > MaxCaChars;
+        if (isBundle) { access.Ca = PickFromBundle(access); }
+        return access;
     }
 
     private static RepoAccess Move(RepoAccess old, string place)
@@ -71,7 +77,8 @@ internal static class RepoAddress
 
     private static void ApplyS3(ParseResult parsed, RepoAccess access)
     {
-        if (parsed.GetValue(Endpoint)?.TrimEnd('/') is { } endpoint && endpoint != access.Endpoint)
+        string endpoint = parsed.GetValue(Endpoint) is { } typed ? EndpointOf(typed, access) : access.Endpoint;
+        if (endpoint != access.Endpoint)
         {
             (access.Endpoint, access.Region, access.Ca, access.VirtualHost) = (endpoint, "", "", false);
         }
@@ -83,11 +90,39 @@ internal static class RepoAddress
         {
             throw Usage("a repository on S3 needs --endpoint URL and --credentials FILE");
         }
-        if (Uri.TryCreate(access.Endpoint, UriKind.Absolute, out Uri? url)
-            && url is { Scheme: "http", IsLoopback: false })
+        if (!Uri.TryCreate(access.Endpoint, UriKind.Absolute, out Uri? url)) { return; }
+        if (S3Connections.ProxyFor(url) is not null)
+        {
+            Notice.Tell("this command uses a proxy: give the workers the same variables, in /etc/fastblock/worker.env");
+        }
+        if (url is { Scheme: "http", IsLoopback: false })
         {
             Console.Error.WriteLine("fastblock: the endpoint has no TLS, so others on the network can "
                 + $"{(access.Key.IsEmpty ? "read and change" : "intercept or hide")} backups: use https://");
+        }
+    }
+
+    /// <summary>Takes an endpoint as consoles show it: without its scheme, or with the bucket behind it.</summary>
+    internal static string EndpointOf(string typed, RepoAccess access)
+    {
+        string url = typed.Trim().TrimEnd('/');
+        if (url.Length > 0 && !url.Contains("://", StringComparison.Ordinal)) { url = $"https://{url}"; }
+        if (url.Split('/', 4) is not [string scheme, "", string host, string path]) { return url; }
+        bool isOfRepository = path == access.Bucket || path == $"{access.Bucket}/{access.Prefix}";
+        return isOfRepository ? $"{scheme}//{host}" : url;
+    }
+
+    private static string PickFromBundle(RepoAccess access)
+    {
+        try
+        {
+            string authorities = S3Connections.FindAuthorities(access, TimeSpan.FromSeconds(30));
+            Notice.Tell("of the many certificates of --ca, only those are kept that vouch for the server now");
+            return authorities;
+        }
+        catch (S3Exception failure)
+        {
+            throw new OperatorException(ExitCode.Failed, $"{ObjectStores.LocationOf(access)}: {failure.Message}");
         }
     }
 

@@ -45,7 +45,8 @@ public sealed class S3AnswerTests : IDisposable
     [InlineData(400, "IncorrectEndpoint", "Denied", "its region is eu-9")]
     [InlineData(403, "RequestTimeTooSkewed", "Denied", "clocks")]
     [InlineData(403, "InvalidObjectState", "Denied", "archived")]
-    [InlineData(403, "AccessDenied", "Denied", "s3:ListBucket")]
+    [InlineData(409, "ObjectLockedByBucketPolicy", "Denied", "has locked the file")]
+    [InlineData(407, "", "Unavailable", "proxy refuses")]
     [InlineData(400, "ExpiredToken", "Denied", "session token")]
     [InlineData(403, "QuotaExceeded", "Full", "quota")]
     [InlineData(507, "XMinioStorageFull", "Full", "full")]
@@ -58,6 +59,47 @@ public sealed class S3AnswerTests : IDisposable
             Assert.DoesNotMatch("hush|\n", StoreRig.Fails(Enum.Parse<StoreFault>(fault), words, call).Message);
         }
         Assert.Equal(4, _requests.Count);
+    }
+
+    [Theory]
+    [InlineData(403, "AccessDenied", "Forbidden: Bucket size quota is reached, maximum ...", "Full", "quota")]
+    [InlineData(403, "AccessDenied", "Forbidden: Object quota is reached, maximum ...", "Full", "quota")]
+    [InlineData(400, "AuthorizationHeaderMalformed", "... malformed, unexpected scope: ...", "Denied", "is garage")]
+    public void Garage_names_some_causes_only_in_its_message(int status, string code, string message, string fault,
+        string words)
+    {
+        StoreRig rig = Script(
+            Answer(status, $"<Error><Code>{code}</Code><Message>{message}</Message><Region>garage</Region></Error>"));
+        _ = StoreRig.Fails(Enum.Parse<StoreFault>(fault), words, () => rig.Put("a"));
+    }
+
+    [Fact]
+    public void A_denied_file_counts_as_missing_only_if_a_listing_lacks_it()
+    {
+        string denial = Error(403, "AccessDenied");
+        StoreRig rig = Script(denial, Listing("f/ab"), denial, Listing("f/a"), denial);
+        Assert.Null(rig.Get("f/a"));
+        Assert.Contains("&prefix=f%2Fa ", _requests.ElementAt(1));
+        // The file is listed. Then the listing is denied, too.
+        foreach (Action call in (Action[])[() => rig.Get("f/a"), () => rig.Get("a"), () => rig.Put("a"),
+            () => rig.Delete("a"), () => rig.List("a")])
+        {
+            Assert.DoesNotMatch("hush|\n", StoreRig.Fails(StoreFault.Denied, "s3:ListBucket", call).Message);
+        }
+        Assert.Equal(9, _requests.Count);
+
+        static string Listing(string key) => Answer(200, "<ListBucketResult><IsTruncated>false</IsTruncated><Contents>"
+            + $"<Key>{key}</Key><Size>1</Size><LastModified>2027-01-01</LastModified></Contents></ListBucketResult>");
+    }
+
+    [Theory]
+    [InlineData("4_z27c", true)]
+    [InlineData("null", false)]
+    public void An_upload_shows_whether_the_bucket_keeps_versions(string version, bool keeps)
+    {
+        StoreRig rig = Script(Answer(200, "", $"ETag: 1\r\nx-amz-version-id: {version}"));
+        rig.Put("a");
+        Assert.Equal(keeps, Assert.IsType<S3Store>(rig.Store).KeepsVersions);
     }
 
     [Theory]

@@ -16,6 +16,17 @@ public sealed class ForeignDiskTests : IDisposable
 {
     private const string Stream = "to vmdk d.vmdk -o subformat=streamOptimized";
 
+    /// <summary>Defines "ovf FILE...", which prints a descriptor with these disks, an empty one and a CD.</summary>
+    private const string Describe = """
+        ovf() {
+            echo '<?xml version="1.0" encoding="UTF-8"?><Envelope xmlns:ovf="urn:ovf"><References>'
+            for f in d.iso "$@"; do echo "<File ovf:href='$f' ovf:id='id-$f'/>"; done
+            echo '</References><DiskSection><Disk ovf:diskId="empty"/>'
+            for f; do echo "<Disk ovf:fileRef='id-$f' $more/>"; done
+            echo '</DiskSection></Envelope>'
+        }
+        """;
+
     private readonly FormatBench _bench = new();
     private readonly byte[] _disk = new byte[(5 << 20) + 512];
 
@@ -106,21 +117,22 @@ public sealed class ForeignDiskTests : IDisposable
     public void An_OVA_gives_its_only_disk()
     {
         Run($"""
-            {Stream}; echo '<?xml?>' > d.ovf; sha256sum --tag d.ovf d.vmdk > d.mf; gzip -k d.vmdk; to vmdk s.vmdk
-            tar cf d.ova -H ustar d.ovf d.vmdk d.mf; tar cf pax.ova -H pax d.ovf d.vmdk.gz
-            tar czf s.ova.gz s.vmdk; tar cf two.ova d.vmdk s.vmdk; tar cf none.ova d.ovf
+            {Describe}
+            {Stream}; ovf d.vmdk > d.ovf; sha256sum --tag d.ovf d.vmdk > d.mf; gzip -k d.vmdk; to vmdk s.vmdk
+            tar cf d.ova -H ustar d.ovf d.vmdk d.mf; ovf d.vmdk.gz > z.ovf; tar cf pax.ova -H pax z.ovf d.vmdk.gz
+            tar czf s.ova.gz s.vmdk; tar cf two.ova d.vmdk s.vmdk; ovf > none.ovf; tar cf none.ova none.ovf d.vmdk
             ln -s $PWD/d.vmdk l.vmdk; tar cf link.ova l.vmdk; ln d.ovf h.vmdk; tar cf hard.ova d.ovf h.vmdk
-            cp --sparse=always d d.raw; tar cSf sparse.ova -H pax d.raw; tar cf raw.ova d.ovf d.raw
-            truncate -s -100K s.vmdk; cp d d.iso; tar cf cut.ova s.vmdk d.iso
-            printf 'SHA1(d.vmdk)= 00\r\n' > d.mf; tar cf sum.ova d.mf d.vmdk
-            echo '<File ovf:href="d.vmdk"/><File ovf:href="d.iso"/>' > e.ovf; tar cf cd.ova e.ovf d.vmdk
-            echo '<ovf:File ovf:id="2" ovf:href="e.vmdk"/>' >> e.ovf; tar cf half.ova e.ovf d.vmdk
-            split -n 2 -da 9 d.vmdk c.vmdk.; tar cf chunks.ova c.vmdk.*
+            cp --sparse=always d d.raw; tar cSf sparse.ova -H pax d.raw; ovf d.raw > r.ovf; tar cf raw.ova r.ovf d.raw
+            truncate -s -100K s.vmdk; cp d d.iso; ovf s.vmdk > s.ovf; tar cf cut.ova s.ovf s.vmdk d.iso
+            printf 'SHA1(d.vmdk)= 00\r\n' > d.mf; tar cf sum.ova d.mf d.vmdk; tar cf cd.ova d.ovf d.iso d.vmdk
+            ovf d.vmdk e.vmdk > e.ovf; tar cf half.ova e.ovf d.vmdk; tar cf lacking.ova d.ovf d.iso
+            split -n 2 -da 9 d.vmdk d.vmdk.; tar cf chunks.ova d.ovf d.vmdk.0*
             """);
         RequireWholeOrError("d.ova", "ova");
         foreach (string name in (string[])["pax.ova", "s.ova.gz", "raw.ova"]) { FormatBench.Same(_disk, Read(name)); }
         FormatBench.Same(_disk, Read("cd.ova"));
-        Refused("half.ova", "lacks a disk");
+        Refused("half.ova", "holds 2 disks");
+        Refused("lacking.ova", "lacks the disk d.vmdk");
         Refused("chunks.ova", "join the chunks");
         Refused("two.ova", "holds 2 disks");
         Refused("none.ova", "holds no disk");
@@ -129,6 +141,48 @@ public sealed class ForeignDiskTests : IDisposable
         Refused("sparse.ova", "holds a sparse");
         Refused("cut.ova", "cut off");
         Refused("sum.ova", "manifest");
+    }
+
+    [Needs("qemu-img", "iconv")]
+    public void The_descriptor_of_an_OVA_chooses_its_disk_and_format()
+    {
+        Run($"""
+            {Describe}
+            to qcow2 5b0c; echo notes > README.md; touch nvram.dat pad
+            more='ovf:volume-format="COW"' ovf 5b0c > o.ovf; tar cf ovirt.ova o.ovf nvram.dat pad README.md 5b0c
+            sed 's/UTF-8/UTF-16/' o.ovf | iconv -t UTF-16 > w.ovf; tar cf wide.ova ./w.ovf ./5b0c
+            ovf 5b0c > u.ovf; tar cf unstated.ova u.ovf 5b0c; head -c -20 o.ovf > c.ovf; tar cf cut.ova c.ovf 5b0c
+            mkdir -p vm/disks; cp 5b0c 'vm/disks/a & b.qcow2'; ovf 'disks/a%20&amp;%20b.qcow2' > vm/vm.ovf
+            (cd vm; sha256sum --tag disks/* > vm.mf); tar cf folder.ova vm
+            sed -i 's/= ./= x/' vm/vm.mf; tar cf sum.ova vm
+            """);
+        Assert.All(["ovirt.ova", "wide.ova", "folder.ova"], name => FormatBench.Same(_disk, Read(name)));
+        Refused("unstated.ova", "does not state a format");
+        Refused("cut.ova", "descriptor that cannot be read");
+        Refused("sum.ova", "manifest");
+    }
+
+    [Fact]
+    public void Only_the_trailers_of_OpenWrt_may_follow_a_gzip_file()
+    {
+        byte[] noise = new byte[1 << 20];
+        new Random(2).NextBytes(noise);
+        foreach (int length in (int[])[4096, 250 << 10, 256 << 10, 440 << 10, 1 << 20])
+        {
+            File.WriteAllBytes(_bench.PathOf("n"), noise[..length]);
+            Run("gzip -f n");
+            byte[] signed = [.. BytesOf("n.gz"), .. Trailer(30_000), .. Trailer(300)];
+            FormatBench.Same(noise[..length], Read("raw.gz", signed));
+            FormatBench.Same(noise[..length], Read("raw.gz", signed, asPipe: true));
+            FormatBench.Refused("other bytes", () => Read("raw.gz", signed[..^1]));
+            FormatBench.Refused("damaged", () => Read("raw.gz", [.. BytesOf("n.gz")[..^9], .. Trailer(300)]));
+        }
+
+        static byte[] Trailer(int length) =>
+        [
+            .. Encoding.ASCII.GetBytes("FWx0".PadLeft(length - 12, '{')), .. new byte[10], (byte)(length >> 8),
+            (byte)length,
+        ];
     }
 
     [Needs("qemu-img")]

@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Text;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Tests.Integration;
@@ -74,6 +75,12 @@ public sealed class AccessFileTests : IDisposable
     [InlineData("export AWS_ACCESS_KEY_ID=\"A\" # a\r\nAWS_SECRET_ACCESS_KEY='hush/+='\r\nAWS_SESSION_TOKEN=t", "t")]
     [InlineData("Access key ID,Secret access key\r\nA,hush/+=\r\n", "")]
     [InlineData("User name;Password;Access key ID;Secret access key;Link\nu;\"p;\"\"\";\"A\";hush/+=;l\n;;;;", "")]
+    [InlineData("@echo off\r\nSET \"AWS_ACCESS_KEY_ID=A\"\r\nset \"AWS_SECRET_ACCESS_KEY=hush/+=\"\r\n", "")]
+    [InlineData("export AWS_ACCESS_KEY_ID=A; # a\nexport AWS_SECRET_ACCESS_KEY='hush/+=';", "")]
+    [InlineData("[Service]\nEnvironment=\"ACCESS_KEY=A\" \"SECRET_KEY=hush/+=\"\nEnvironment=REGION=r B=c", "r")]
+    [InlineData("""{"url":"http://a","accessKey":"A","secretKey":"hush\/+=","api":"s3v4"}""", "")]
+    [InlineData("""{"Version": 1, "AccessKeyId": "A", "SecretAccessKey": "hush/+="}""", "")]
+    [InlineData("""{"Credentials": {"AccessKeyId": "A", "SecretAccessKey": "hush/+=", "SessionToken": "t"}}""", "t")]
     public void Credentials_are_read_in_their_usual_forms(string text, string regionOrToken)
     {
         RepoAccess read = new() { SessionToken = "old" };
@@ -88,8 +95,34 @@ public sealed class AccessFileTests : IDisposable
     [InlineData("access_key=A\nsecret_key='hush", "unmatched quote")]
     [InlineData("[a]\naccess_key=A\n[b]\nsecret_key=hush", "several profiles")]
     [InlineData("Access key ID,Secret access key\nA,hush\nB,hush2", "several sets")]
+    [InlineData("x \"access_key=A\"\nsecret_key=hush", "unmatched quote")]
+    [InlineData("""{"accessKey": "A", "secretKey": "hush""", "cut off")]
+    [InlineData("""{"kind": "Secret", "data": {"accessKey": "QQ==", "secretKey": "hush"}}""", "access key is missing")]
     public void Doubtful_credentials_are_refused(string text, string words) =>
         Refused(words, () => S3Credentials.Read(Saved(text), new RepoAccess()));
+
+    [Fact]
+    public void A_mounted_secret_has_a_file_for_each_value()
+    {
+        _ = Directory.CreateDirectory(_folder.File("..data"));
+        File.WriteAllText(_folder.File("..data/AWS_SECRET_ACCESS_KEY"), "hush\n");
+        _ = File.CreateSymbolicLink(_folder.File("AWS_SECRET_ACCESS_KEY"), "..data/AWS_SECRET_ACCESS_KEY");
+        RepoAccess read = new();
+        Refused("access key is missing", () => S3Credentials.Read(_folder.File(""), read));
+        File.WriteAllText(_folder.File("access-key"), "A");
+        S3Credentials.Read(_folder.File(""), read);
+        Assert.Equal(("A", "hush"), (read.AccessKey, read.SecretKey));
+    }
+
+    [Theory]
+    [InlineData("s3.example.com", "https://s3.example.com")]
+    [InlineData(" nas:9000/ ", "https://nas:9000")]
+    [InlineData("http://nas:9000/b/", "http://nas:9000")]
+    [InlineData("s3.example.com/b/p/q", "https://s3.example.com")]
+    [InlineData("https://b", "https://b")]
+    [InlineData("https://nas/other", "https://nas/other")] // which is then refused
+    public void An_endpoint_may_lack_its_scheme_or_have_the_bucket(string typed, string expected) =>
+        Assert.Equal(expected, RepoAddress.EndpointOf(typed, new RepoAccess { Bucket = "b", Prefix = "p/q" }));
 
     [Fact]
     public void The_limit_of_a_prefix_counts_bytes()

@@ -29,7 +29,7 @@ internal sealed class FileFilter : IDisposable
         {
             _program = new HostProgram(source, command, input.Fd, output.Fd) { IsExcused = IsFed };
         }
-        _feeder = new Thread(() => Feed(feed)) { IsBackground = true };
+        _feeder = new Thread(() => Feed(feed, dropsTrailer: command[0] == "gzip")) { IsBackground = true };
         _feeder.Start();
     }
 
@@ -71,19 +71,22 @@ internal sealed class FileFilter : IDisposable
         return hasFed || _waitsForSource;
     }
 
-    private void Feed(OpenFile feed)
+    private void Feed(OpenFile feed, bool dropsTrailer)
     {
         byte[] buffer = new byte[BufferBytes];
+        // Only the end of a pipe shows whether the bytes before it are a trailer.
+        int heldBytes = dropsTrailer ? FirmwareTrailer.MaxBytes : 0;
         try
         {
             _source.Position = 0;
-            for (int count = buffer.Length; count == buffer.Length;)
+            int count = Fill(buffer);
+            while (count == buffer.Length)
             {
-                _waitsForSource = true;
-                count = _source.Read(buffer);
-                (_hasFed, _waitsForSource) = (true, false);
-                feed.Write(buffer.AsSpan(0, count));
+                feed.Write(buffer.AsSpan(..^heldBytes));
+                buffer.AsSpan(^heldBytes..).CopyTo(buffer);
+                count = heldBytes + Fill(buffer.AsSpan(heldBytes));
             }
+            feed.Write(dropsTrailer ? FirmwareTrailer.Trim(buffer.AsSpan(0, count)) : buffer.AsSpan(0, count));
         }
         catch (OperatorException error)
         {
@@ -91,5 +94,14 @@ internal sealed class FileFilter : IDisposable
             _waitsForSource = false;
         }
         finally { feed.Dispose(); }
+    }
+
+    private int Fill(Span<byte> buffer)
+    {
+        _waitsForSource = true;
+        int count = _source.Read(buffer);
+        _hasFed = true;
+        _waitsForSource = false;
+        return count;
     }
 }

@@ -4,6 +4,7 @@ using System.Formats.Tar;
 using System.IO;
 using System.Linq;
 using System.Text;
+using System.Xml;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Cli.Copy.Files;
 
@@ -13,58 +14,72 @@ namespace Fastblock.Roles.Cli.Copy.Formats;
 /// reaches the file system.</summary>
 internal static class OvaFile
 {
-    /// <summary>Limit of all headers together, and of the manifest.</summary>
+    /// <summary>Limit of all headers together, of the descriptor, and of the manifest.</summary>
     private const int MaxListBytes = (int)Units.MiB;
 
-    private const string FirstChunk = "000000000";
-
-    /// <summary>Every other member counts as a disk, so that none is left out unnoticed.</summary>
-    private static readonly string[] SideEndings =
-        ["ovf", "mf", "cert", "nvram", "iso", "flp", "rom", "msg", "xml", "json", "txt", "png", "jpg"];
+    private const string Unpack = "unpack it with 'tar xf'";
 
     public static (InputFile Disk, DiskKind Kind) FindDisk(InputFile file)
     {
         file.Spool();
         List<Member> members = ListMembers(file);
-        List<Member> disks = members.FindAll(one => one.IsDisk);
-        if (disks.Find(one => one.Ending == FirstChunk) is { } chunk)
-        {
-            throw file.Refusal($"holds a disk in chunks, from {chunk.Shown} on: unpack it with 'tar xf', join the "
-                + "chunks with 'cat', and import that file");
-        }
-        if (disks.Count > 0 && CountNamedDisks(file, members) > disks.Count)
-        {
-            throw file.Refusal("is cut off: it lacks a disk that its descriptor names");
-        }
-        if (disks is not [Member disk])
+        List<OvfDisk> disks = ListDisks(file, members);
+        if (disks is not [OvfDisk named])
         {
             throw file.Refusal(disks.Count == 0 ? "is cut off, or holds no disk" : $"holds {disks.Count} disks, such "
-                + $"as {disks[0].Shown} and {disks[1].Shown}: unpack it with 'tar xf', and import each");
+                + $"as {Shown(disks[0].Path)} and {Shown(disks[1].Path)}: {Unpack}, and import each");
         }
+        if (members.Find(one => one.Path == $"{named.Path}.000000000") is { } chunk)
+        {
+            throw file.Refusal($"holds a disk in chunks, from {Shown(chunk.Path)} on: {Unpack}, join the chunks with "
+                + "'cat', and import that file");
+        }
+        // Of two members with one name, tar keeps the later.
+        Member disk = members.FindLast(one => one.Path == named.Path || one.Path == Uri.UnescapeDataString(named.Path))
+            ?? throw file.Refusal($"is cut off: it lacks the disk {Shown(named.Path)}, which its descriptor names");
         DiskKind kind = DiskKind.OfName(disk.Name);
+        kind = kind with { Format = kind.Format ?? named.Format, IsPacked = kind.IsPacked || named.IsPacked };
         if (kind.Format == DiskFormats.Ova || (kind.Format is null && disk.Ending != "img"))
         {
-            throw file.Refusal($"holds {disk.Shown}, whose name gives no format of a disk: unpack it with 'tar xf'");
+            throw file.Refusal($"holds {Shown(disk.Path)}, but does not state a format of a disk for it: {Unpack}");
         }
-        InputFile part = file.Part($"{disk.Shown} in {file.Name}", disk.Start, disk.Length);
+        InputFile part = file.Part($"{Shown(disk.Path)} in {file.Name}", disk.Start, disk.Length);
         if (members.Find(one => one.Ending == "mf") is { } manifest)
         {
-            byte[] text = file.ReadAt(manifest.Start, (int)Math.Min(manifest.Length, MaxListBytes), "its manifest");
-            Verify(part, disk.Name, Encoding.UTF8.GetString(text));
+            using StreamReader lines = new(Read(file, manifest, "its manifest"));
+            Verify(part, disk.Name, lines.ReadToEnd());
         }
         return (part, kind);
     }
 
-    /// <summary>Counts the disks among the File elements of the descriptor. A tar that is cut between two members
-    /// looks whole.</summary>
-    private static int CountNamedDisks(InputFile file, List<Member> members)
+    /// <summary>Without a descriptor every member counts as a disk, so that none is left out unnoticed.</summary>
+    private static List<OvfDisk> ListDisks(InputFile file, List<Member> members)
     {
-        if (members.Find(one => one.Ending == "ovf") is not { } ovf) { return 0; }
-        byte[] text = file.ReadAt(ovf.Start, (int)Math.Min(ovf.Length, MaxListBytes), "its descriptor");
-        return Encoding.UTF8.GetString(text).Split('<').Count(tag => tag.Split()[0].Split(':')[^1] == "File"
-            && tag.Split("href=") is [_, string rest] && rest.Split('"', '\'') is [_, string name, ..]
-            && new Member(name, 0, 0).IsDisk);
+        if (members.Find(one => one.Ending == "ovf") is not { } ovf)
+        {
+            return [.. members.Where(one => one.Ending != "mf").Select(one => new OvfDisk(one.Path, null, false))];
+        }
+        try
+        {
+            using MemoryStream text = Read(file, ovf, "its descriptor");
+            string folder = Path.GetDirectoryName(ovf.Path)!;
+            return OvfDescriptor.ListDisks(text).ConvertAll(one => one with { Path = Plain($"{folder}/{one.Path}") });
+        }
+        catch (XmlException error)
+        {
+            throw file.Refusal($"has a descriptor that cannot be read ({Shown(error.Message)}): {Unpack}");
+        }
     }
+
+    private static MemoryStream Read(InputFile file, Member member, string what) => member.Length > MaxListBytes
+        ? throw file.Refusal($"has more than {MaxListBytes} bytes in {what}: {Unpack}")
+        : new(file.ReadAt(member.Start, (int)member.Length, what));
+
+    /// <summary>Returns a path without a leading slash or "./".</summary>
+    private static string Plain(string path) =>
+        string.Join('/', path.Split('/').Where(part => part is not ("" or ".")));
+
+    private static string Shown(string text) => InputFile.Printable(text);
 
     private static List<Member> ListMembers(InputFile file)
     {
@@ -75,7 +90,7 @@ internal static class OvaFile
         {
             while (reader.GetNextEntry() is { } entry)
             {
-                Member member = new(Path.GetFileName(entry.Name), Math.Max(0, entry.DataOffset), entry.Length);
+                Member member = new(Plain(entry.Name), Math.Max(0, entry.DataOffset), entry.Length);
                 if (entry.EntryType is TarEntryType.Directory or TarEntryType.GlobalExtendedAttributes
                     || member.Name.StartsWith("._", StringComparison.Ordinal)) // attributes of macOS
                 {
@@ -83,20 +98,23 @@ internal static class OvaFile
                 }
                 if (entry.EntryType is not (TarEntryType.RegularFile or TarEntryType.V7RegularFile))
                 {
-                    throw file.Refusal($"holds {member.Shown} as a link or a device: fastblock opens no other file");
+                    throw file.Refusal($"holds {Shown(member.Path)} as a link or a device: it is not opened");
                 }
                 if (entry is PaxTarEntry pax
                     && pax.ExtendedAttributes.Keys.Any(key => key.StartsWith("GNU.sparse", StringComparison.Ordinal)))
                 {
                     throw new NotSupportedException();
                 }
-                if (member.Length > file.Length - member.Start) { throw file.CutOff($"the end of {member.Shown}"); }
+                if (member.Length > file.Length - member.Start)
+                {
+                    throw file.CutOff($"the end of {Shown(member.Path)}");
+                }
                 members.Add(member);
             }
         }
         catch (NotSupportedException)
         {
-            throw file.Refusal("holds a sparse or otherwise unusual member: unpack it with 'tar xf'");
+            throw file.Refusal($"holds a sparse or otherwise unusual member: {Unpack}");
         }
         catch (Exception error) when (error is IOException or InvalidDataException or FormatException
             or OverflowException or ArgumentException or InvalidOperationException or OutOfMemoryException)
@@ -109,10 +127,14 @@ internal static class OvaFile
     /// <summary>Compares the disk with its line of the manifest, such as "SHA256(disk.vmdk)= 5891...".</summary>
     private static void Verify(InputFile disk, string name, string manifest)
     {
-        foreach (string line in manifest.TrimStart('\ufeff').Split('\n'))
+        foreach (string line in manifest.Split('\n'))
         {
-            string[] sides = line.Split($"({name})", StringSplitOptions.TrimEntries);
-            if (sides is not [string method, string sum]) { continue; }
+            int open = line.IndexOf('(', StringComparison.Ordinal), close = line.LastIndexOf(')');
+            if (open < 0 || close < open) { continue; }
+            // Tools differ in how much of the folder they write, and in whether they escape the name.
+            string listed = Path.GetFileName(line[(open + 1)..close]);
+            if (listed != name && Uri.UnescapeDataString(listed) != name) { continue; }
+            string method = line[..open].Trim(), sum = line[(close + 1)..].Trim();
             method = method.ToLowerInvariant().Replace("2-", "", StringComparison.Ordinal); // OpenSSL writes SHA2-256
             if (method is not ("sha1" or "sha256" or "sha512")) { continue; }
             using InputFile answer = disk.Through([method + "sum"]);
@@ -122,14 +144,12 @@ internal static class OvaFile
         }
     }
 
-    private sealed record Member(string Name, long Start, long Length)
+    private sealed record Member(string Path, long Start, long Length)
     {
-        public string Shown => InputFile.Printable(Name);
-
-        public bool IsDisk => Array.IndexOf(SideEndings, Ending) < 0;
+        public string Name => System.IO.Path.GetFileName(Path);
 
         public string Ending =>
-            DiskKind.EndingOf(DiskKind.OfName(Name).IsPacked ? Path.GetFileNameWithoutExtension(Name) : Name);
+            DiskKind.EndingOf(DiskKind.OfName(Name).IsPacked ? System.IO.Path.GetFileNameWithoutExtension(Name) : Name);
     }
 
     /// <summary>The archive as the library sees it, which would otherwise read a name of any length.</summary>

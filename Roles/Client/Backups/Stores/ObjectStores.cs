@@ -57,7 +57,7 @@ internal static class ObjectStores
             || !Uri.TryCreate(access.Endpoint, UriKind.Absolute, out Uri? endpoint)
             || endpoint is not { Scheme: "http" or "https", UserInfo: "", PathAndQuery: "/", Fragment: "", Port: > 0 })
         {
-            return "the endpoint must be https://HOST[:PORT] or http://HOST[:PORT], without a bucket or a user";
+            return "the endpoint must be https://HOST[:PORT] or http://HOST[:PORT], without a user or another bucket";
         }
         // Ceph writes the bucket of a tenant as TENANT:BUCKET.
         if (!IsName(access.Bucket, access.VirtualHost ? ".-" : ".-_:"))

@@ -21,6 +21,9 @@ internal sealed class S3Answer(HttpResponseMessage response, Stream body, StallW
 
     private int Status => (int)response.StatusCode;
 
+    /// <summary>True if the bucket keeps this file as an old version when it is deleted.</summary>
+    public bool HasVersion => Header("x-amz-version-id") is not (null or "" or "null");
+
     /// <returns>The server's clock minus this host's, in milliseconds; 0 if it is unknown.</returns>
     public async Task<long> ReadPutAsync()
     {

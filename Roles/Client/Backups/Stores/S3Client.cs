@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using System.Net;
 using System.Net.Http;
 using System.Security.Cryptography;
 using System.Threading;
@@ -27,6 +28,9 @@ internal sealed class S3Client(RepoAccess access, long patienceNanos) : IDisposa
     private HttpMessageInvoker? _http;
     private long _successes;
 
+    /// <summary>The server as messages name it, with its proxy.</summary>
+    private volatile string? _route;
+
     /// <summary>The last failure that outlasted its retries while no other request succeeded.</summary>
     private volatile S3Exception? _outage;
 
@@ -36,7 +40,7 @@ internal sealed class S3Client(RepoAccess access, long patienceNanos) : IDisposa
         CoreSet.FreeThisThread();
         S3Exception? failure = null;
         try { await QueueAsync(request); }
-        catch (Exception error) { failure = S3Exception.Of(error, _address.Host); }
+        catch (Exception error) { failure = S3Exception.Of(error, _route ?? _address.Host); }
         ended(failure);
     });
 
@@ -69,7 +73,11 @@ internal sealed class S3Client(RepoAccess access, long patienceNanos) : IDisposa
         lock (_gate)
         {
             _closed.Token.ThrowIfCancellationRequested();
-            return _http ??= S3Connections.Open(access.Ca, SpanOf(patienceNanos / 3));
+            if (_http is not null) { return _http; }
+            Uri server = _address.UriOf("/", "");
+            IWebProxy? proxy = S3Connections.ProxyFor(server);
+            if (proxy?.GetProxy(server) is { } via) { _route = $"{_address.Host} (through the proxy {via.Authority})"; }
+            return _http = S3Connections.Open(access.Ca, SpanOf(patienceNanos / 3), proxy);
         }
     }
 
@@ -106,7 +114,7 @@ internal sealed class S3Client(RepoAccess access, long patienceNanos) : IDisposa
             await request.ReadAsync(new S3Answer(response, await response.Content.ReadAsStreamAsync(), watch));
             return null;
         }
-        catch (Exception error) { return S3Exception.Of(error, _address.Host); }
+        catch (Exception error) { return S3Exception.Of(error, _route ?? _address.Host); }
     }
 
     private Dictionary<string, string> HeadersOf(S3Request request)

@@ -3,16 +3,15 @@ using System.IO;
 using System.Net;
 using System.Net.Http;
 using System.Net.Sockets;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Threading;
 using System.Threading.Tasks;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
+using Fastblock.Net.Proto;
 
 namespace Fastblock.Roles.Client.Backups.Stores;
 
-/// <summary>Sets up HTTP so that it reaches only the endpoint: no proxy, redirect or download of
+/// <summary>Sets up HTTP so that it reaches only the endpoint or its proxy: no redirect, and no download of
 /// certificates.</summary>
 internal static class S3Connections
 {
@@ -20,35 +19,50 @@ internal static class S3Connections
     /// is.</summary>
     private const int UnsentBytes = 2 * StallWatch.StepBytes;
 
+    /// <summary>Returns the proxy that HTTPS_PROXY, HTTP_PROXY and NO_PROXY name for a server; null = none.</summary>
+    public static IWebProxy? ProxyFor(Uri server) =>
+        server.IsLoopback || HttpClient.DefaultProxy.IsBypassed(server) ? null : HttpClient.DefaultProxy;
+
     /// <summary>Loads OpenSSL, so it blocks.</summary>
-    public static HttpMessageInvoker Open(string ca, TimeSpan connectLimit)
+    /// <param name="ca">See <see cref="ServerTrust(string)"/>.</param>
+    public static HttpMessageInvoker Open(string ca, TimeSpan connectLimit, IWebProxy? proxy = null) =>
+        Open(TrustOf(ca), connectLimit, proxy);
+
+    /// <summary>Asks an endpoint for its certificate. Blocks, and throws <see cref="S3Exception"/>.</summary>
+    /// <returns>Those of the repository's certificates that vouch for it.</returns>
+    public static string FindAuthorities(RepoAccess access, TimeSpan limit)
     {
-        // The framework would end the process.
-        if (OpenSslLibrary.WhyMissing is { } missing) { throw new S3Exception(StoreFault.Unavailable, missing); }
-        return new HttpMessageInvoker(new SocketsHttpHandler
+        S3Address address = new(access);
+        Uri server = address.UriOf("/", "");
+        ServerTrust trust = TrustOf(access.Ca);
+        using HttpMessageInvoker http = Open(trust, limit, ProxyFor(server));
+        using HttpRequestMessage request = new(HttpMethod.Head, server);
+        using CancellationTokenSource late = new(limit);
+        try { http.SendAsync(request, late.Token).GetAwaiter().GetResult().Dispose(); }
+        catch (Exception error) when (error is HttpRequestException or OperationCanceledException)
         {
-            UseProxy = false,
+            throw S3Exception.Of(error, address.Host);
+        }
+        return trust.LastUsed;
+    }
+
+    private static ServerTrust TrustOf(string ca) =>
+        // The framework would end the process.
+        OpenSslLibrary.WhyMissing is { } missing ? throw new S3Exception(StoreFault.Unavailable, missing) : new(ca);
+
+    private static HttpMessageInvoker Open(ServerTrust trust, TimeSpan connectLimit, IWebProxy? proxy) =>
+        new(new SocketsHttpHandler
+        {
+            UseProxy = proxy is not null,
+            Proxy = proxy,
             UseCookies = false,
             AllowAutoRedirect = false,
             ConnectCallback = ConnectAsync,
             ConnectTimeout = connectLimit,
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(15), // before a firewall forgets the connection
             PooledConnectionLifetime = TimeSpan.FromMinutes(10), // follows changes in the DNS
-            SslOptions = { CertificateChainPolicy = PolicyOf(ca) },
+            SslOptions = trust.ToOptions(),
         });
-    }
-
-    private static X509ChainPolicy PolicyOf(string ca)
-    {
-        X509ChainPolicy policy =
-            new() { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
-        if (ca.Length == 0) { return policy; }
-        policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        try { policy.CustomTrustStore.ImportFromPem(ca); }
-        catch (CryptographicException) { policy.CustomTrustStore.Clear(); }
-        return policy.CustomTrustStore.Count > 0 ? policy : throw new S3Exception(StoreFault.Denied,
-            "the repository's CA is damaged. Give the authority's certificate in PEM format");
-    }
 
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken token)
     {

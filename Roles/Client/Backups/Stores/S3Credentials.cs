@@ -1,12 +1,15 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Text.Json;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Client.Backups.Stores;
 
-/// <summary>Reads S3 credentials from an ini file (AWS, s3cmd, rclone), from KEY=value lines, or from the CSV file of
-/// AWS's console. Messages never quote the file.</summary>
+/// <summary>Reads S3 credentials from an ini file (AWS, s3cmd, rclone), from KEY=value lines, from JSON, from the
+/// CSV file of AWS's console, or from a folder with a file for each value. Messages never quote a file.</summary>
 internal static class S3Credentials
 {
     private enum Field { None, AccessKey, SecretKey, Token, Region }
@@ -18,12 +21,53 @@ internal static class S3Credentials
     public static void Read(string path, RepoAccess into)
     {
         string name = $"the credentials file '{path}'";
-        string[] lines = Array.FindAll(AccessText.Read(path, name).Split('\n', StringSplitOptions.TrimEntries),
-            line => line is not ("" or ['#', ..]));
-        if (Fill(into, ReadTable(lines) ?? ReadAssignments(lines)) is { } wrong)
+        bool isFolder = Directory.Exists(path);
+        List<Setting> settings = isFolder ? ReadFolder(path) : ReadText(AccessText.Read(path, name), name);
+        if (Fill(into, settings) is not { } wrong) { return; }
+        throw new OperatorException(ExitCode.Usage, isFolder
+            ? $"the folder '{path}': {wrong}. It needs the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+            : $"{name}: {wrong}. It needs one line AWS_ACCESS_KEY_ID=... and one line AWS_SECRET_ACCESS_KEY=...");
+    }
+
+    /// <summary>Reads a Secret that Kubernetes has mounted.</summary>
+    private static List<Setting> ReadFolder(string folder)
+    {
+        List<Setting> settings = [];
+        foreach (string path in Directory.EnumerateFiles(folder, "*", new EnumerationOptions()))
         {
-            throw new OperatorException(ExitCode.Usage, $"{name}: {wrong}. It needs one line "
-                + "AWS_ACCESS_KEY_ID=... and one line AWS_SECRET_ACCESS_KEY=...");
+            Field field = FieldOf(Path.GetFileName(path));
+            if (field is Field.None) { continue; }
+            settings.Add(new Setting("", field, AccessText.Read(path, $"the credentials file '{path}'").Trim()));
+        }
+        return settings;
+    }
+
+    private static List<Setting> ReadText(string text, string name)
+    {
+        if (text.AsSpan().TrimStart() is ['{', ..]) { return ReadJson(text, name); }
+        string[] lines =
+            Array.FindAll(text.Split('\n', StringSplitOptions.TrimEntries), line => line is not ("" or ['#', ..]));
+        return ReadTable(lines) ?? ReadAssignments(lines);
+    }
+
+    private static List<Setting> ReadJson(string text, string name)
+    {
+        try
+        {
+            using JsonDocument json = JsonDocument.Parse(text);
+            JsonElement keys = json.RootElement;
+            // 'aws sts' and 'aws iam' wrap their answers.
+            foreach (string wrapper in (string[])["Credentials", "AccessKey"])
+            {
+                bool isWrapped = keys.TryGetProperty(wrapper, out JsonElement inner);
+                if (isWrapped && inner.ValueKind is JsonValueKind.Object) { keys = inner; }
+            }
+            return [.. keys.EnumerateObject().Where(one => one.Value.ValueKind is JsonValueKind.String)
+                .Select(one => new Setting("", FieldOf(one.Name), one.Value.GetString()!.Trim()))];
+        }
+        catch (Exception error) when (error is JsonException or InvalidOperationException)
+        {
+            throw new OperatorException(ExitCode.Usage, $"{name} begins like JSON, but is cut off or damaged");
         }
     }
 
@@ -45,7 +89,8 @@ internal static class S3Credentials
             {
                 return field is Field.Region ? "it has several regions" : "it has several sets of credentials";
             }
-            if (value[0] is '"' or '\'' || value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            if (value[0] is '"' or '\'' || value[^1] is '"' or '\''
+                || value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
             {
                 return "a value has an unmatched quote, or a character that is not ASCII";
             }
@@ -65,21 +110,41 @@ internal static class S3Credentials
         foreach (string line in lines)
         {
             if (line[0] == '[') { profile = LastWord(line[1..].Split(']')[0]).ToLowerInvariant(); }
-            else if (line[0] != ';' && line.Split('=', 2, StringSplitOptions.TrimEntries) is [string key, string value])
+            if (line[0] is '[' or ';') { continue; }
+            foreach (string assignment in AssignmentsIn(line))
             {
-                settings.Add(new Setting(profile, FieldOf(LastWord(key)), ValueOf(value)));
+                if (assignment.Split('=', 2, StringSplitOptions.TrimEntries) is not [string key, string value])
+                {
+                    continue;
+                }
+                settings.Add(new Setting(profile, FieldOf(LastWord(key)), ValueOf(value, profile.Length == 0)));
             }
         }
         return settings;
+    }
+
+    /// <summary>Batch files and systemd put their quotes around a whole assignment.</summary>
+    private static IEnumerable<string> AssignmentsIn(string line)
+    {
+        const string Unit = "Environment=";
+        bool isOfUnit = line.StartsWith(Unit, StringComparison.Ordinal);
+        if (isOfUnit) { line = line[Unit.Length..]; }
+        bool isQuoted = isOfUnit ? line.StartsWith('"') : line.StartsWith("set \"", StringComparison.OrdinalIgnoreCase);
+        if (isQuoted) { return line.Split('"').Where((_, index) => index % 2 == 1); }
+        return isOfUnit ? line.Split(' ') : [line];
     }
 
     /// <summary>Drops "export", "set", "$Env:" or "profile".</summary>
     private static string LastWord(string text) => text.Trim().Split(' ', '\t', ':')[^1];
 
     /// <summary>Drops quotes, and a comment after the value.</summary>
-    private static string ValueOf(string text) =>
-        text is ['"' or '\'', ..] && text.IndexOf(text[0], 1) is > 0 and int end ? text[1..end].Trim()
-        : text.Split([" #", "\t#", " ;", "\t;"], StringSplitOptions.TrimEntries)[0];
+    /// <param name="isOfScript">True outside of any section, where a last semicolon ends the statement.</param>
+    private static string ValueOf(string text, bool isOfScript)
+    {
+        if (text is ['"' or '\'', ..] && text.IndexOf(text[0], 1) is > 0 and int end) { return text[1..end].Trim(); }
+        string value = text.Split([" #", "\t#", " ;", "\t;"], StringSplitOptions.TrimEntries)[0];
+        return isOfScript ? value.TrimEnd(';') : value;
+    }
 
     /// <returns>Null if no line is a header with both keys.</returns>
     private static List<Setting>? ReadTable(string[] lines)

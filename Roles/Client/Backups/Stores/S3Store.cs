@@ -32,12 +32,21 @@ internal sealed class S3Store : IObjectStore
 
     public long ClockSkewMillis { get; private set; }
 
+    /// <summary>True if the last write has shown that deletions free no space.</summary>
+    public bool KeepsVersions { get; private set; }
+
     public async ReactorTask PutAsync(string path, IReadOnlyList<ReadOnlyMemory<byte>> parts)
     {
         long skewMillis = 0;
-        S3Request request = new(HttpMethod.Put, _top + path, async answer => skewMillis = await answer.ReadPutAsync());
+        bool hasVersion = false;
+        S3Request request = new(HttpMethod.Put, _top + path, async answer =>
+        {
+            skewMillis = await answer.ReadPutAsync();
+            hasVersion = answer.HasVersion;
+        });
         await RunAsync(_calls.Begin(path), $"write {path}", request with { Body = [.. parts] });
         ClockSkewMillis = skewMillis;
+        KeepsVersions = hasVersion;
     }
 
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)
@@ -46,8 +55,17 @@ internal sealed class S3Store : IObjectStore
         long last = Units.SaturatingAdd(offset, Math.Max(maxBytes - 1, 0));
         S3Request request =
             new(HttpMethod.Get, _top + path, async answer => bytes = await answer.ReadFileAsync(offset, maxBytes));
-        await RunAsync(_calls.BeginRead(path, offset, maxBytes), $"read {path}",
-            request with { Range = $"bytes={offset}-{last}" });
+        bool isDenied = false;
+        try
+        {
+            await RunAsync(_calls.BeginRead(path, offset, maxBytes), $"read {path}",
+                request with { Range = $"bytes={offset}-{last}" }, failure => isDenied = failure.IsPlainDenial);
+        }
+        catch (StoreException) when (isDenied)
+        {
+            // Ceph and Amazon tell that a file is missing only to a key that may list the whole bucket.
+            if (!await IsUnlistedAsync(path)) { throw; }
+        }
         return bytes;
     }
 
@@ -80,10 +98,25 @@ internal sealed class S3Store : IObjectStore
         _client.Dispose();
     }
 
-    private ReactorTask RunAsync(StoreCalls.Call call, string doing, S3Request request)
+    private async ReactorTask<bool> IsUnlistedAsync(string path)
     {
-        _client.Start(request, failure => _calls.End(call, failure is null ? null
-            : _calls.Failure($"cannot {doing}: {failure.Message}{Quote(failure.Detail)}", failure.Fault)));
+        int slash = path.LastIndexOf('/');
+        string name = path[(slash + 1)..];
+        bool isListed = false;
+        await ListAsync(path[..Math.Max(slash, 0)], name, entry => isListed |= entry.Name == name);
+        return !isListed;
+    }
+
+    /// <param name="onFailure">Runs before the call ends, on any thread.</param>
+    private ReactorTask RunAsync(StoreCalls.Call call, string doing, S3Request request,
+        Action<S3Exception>? onFailure = null)
+    {
+        _client.Start(request, failure =>
+        {
+            if (failure is not null) { onFailure?.Invoke(failure); }
+            _calls.End(call, failure is null ? null
+                : _calls.Failure($"cannot {doing}: {failure.Message}{Quote(failure.Detail)}", failure.Fault));
+        });
         return call.WaitAsync();
     }
 
