@@ -1069,4 +1069,10 @@ internal enum SabotageKind
 
     /// <summary>An OSD writes to a disk that it has taken before the former machine has noticed that.</summary>
     DiskTakenAtOnce,
+
+    /// <summary>A primary goes on building on a pack that a standby cannot read.</summary>
+    StandbyFindingIgnored,
+
+    /// <summary>The files of a series are taken to have moved with its repository.</summary>
+    MovedRepositoryTrusted,
 }

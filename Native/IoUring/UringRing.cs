@@ -207,6 +207,7 @@ internal sealed unsafe class UringRing : IDisposable
         ];
         UringSetup wanted = WantedSetup & ~options.Without;
         if ((wanted & UringSetup.CoopTaskrun) == 0) { wanted &= ~UringSetup.TaskrunFlag; }
+        ResourceLimits.RaiseLockedMemory(); // newer kernels count the ring itself
         int result = 0;
         foreach (UringSetup drop in dropped)
         {

@@ -276,7 +276,6 @@ internal sealed unsafe class UringEventSource : IEventSource, IDisposable
 
     private void RegisterPool(BufferPool buffers)
     {
-        ResourceLimits.RaiseLockedMemory();
         int pieces = (int)((buffers.RegionBytes + MaxRegisteredPieceBytes - 1) / MaxRegisteredPieceBytes);
         IoVector[] vectors = new IoVector[pieces];
         for (int i = 0; i < pieces; i++)

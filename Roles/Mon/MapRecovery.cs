@@ -156,7 +156,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         if (facts.ReplacesLostMons)
         {
-            return ControlCodec.Reply(ControlStatus.StatusWrongState, SplitGuard.LacksMapText);
+            return ControlCodec.Reply(ControlStatus.StatusWrongState, MonNotes.LacksMapText);
         }
         return new ControlReply
         {

@@ -42,8 +42,12 @@ internal static class PlanCommand
         ManualCommand add = new("add", "Add a plan, or change the given options of the one with this target and "
             + "repository. --rate holds for all its images together; 0 = no limit.",
             "fastblock backup plan add vol --to nas",
+            "fastblock backup plan add vol --to nas --at 02:30 --time-zone Europe/Paris --keep daily=30",
             "fastblock backup plan add vol/db --group --to safe --every 15m --keep last=8,daily=30 --rate 20M")
-        { Target, BackupCommand.Group, BackupCommand.To, Every, Keep, CopyOptions.StoredRate, VerifyEvery, Refresh };
+        {
+            Target, BackupCommand.Group, BackupCommand.To, Every, PlanTime.At, PlanTime.Zone, Keep,
+            CopyOptions.StoredRate, VerifyEvery, Refresh,
+        };
         ManualCommand list = new("ls", "List the plans.", "fastblock backup plan ls");
         list.Aliases.Add("list");
         ManualCommand remove = new("rm", "Remove the plans of a target. Their backups stay, and no longer expire.",
@@ -64,6 +68,11 @@ internal static class PlanCommand
         PlanRules? old = setup.Plans.Select(one => one.Record).FirstOrDefault(one =>
             (one.Repo, one.Pool, one.Image, one.Group) == (repo.Id, plan.Pool, plan.Image, plan.Group))?.Rules;
         (plan.Repo, plan.Rules) = (repo.Id, RulesOf(parsed, old));
+        if (plan.Rules.TimeZone.Length > 0 && !session.Cluster.Mon.Map.Cluster!.HasOwnLevel)
+        {
+            // An older monitor would drop it without a word.
+            throw new OperatorException(ExitCode.WrongState, "--at needs a cluster whose upgrade is complete");
+        }
         _ = await session.Cluster.AskAsync(new() { PlanChange = new() { Plan = plan } },
             $"the plan of '{name}' was not set");
         Notice.Tell(BackupQueries.WhyNoWorker(setup, repo));
@@ -72,20 +81,29 @@ internal static class PlanCommand
         {
             WriteFields(json, plan, name, repo.Name);
             estimate?.WriteFields(json);
-        }, $"plan of '{name}' set: to {repo.Name} every {PeriodText.Format(plan.Rules.EveryMs)}, keeping "
+        }, $"plan of '{name}' set: to {repo.Name} every {PeriodOf(plan.Rules)}, keeping "
             + $"{ScheduleCommand.Format(plan.Rules.Keep)}{estimate?.Describe(isNew: old is null)}");
     }
 
     /// <summary>Options that are left out stay as they are: a default could expire backups.</summary>
-    private static PlanRules RulesOf(ParseResult parsed, PlanRules? old) => new()
+    private static PlanRules RulesOf(ParseResult parsed, PlanRules? old)
     {
-        EveryMs = PeriodText.Of(parsed, Every) ?? old?.EveryMs ?? HourMillis,
-        Keep = parsed.GetValue(Keep) is { Length: > 0 } keep ? ScheduleCommand.ParseKeep(string.Join(',', keep))
-            : old?.Keep ?? ScheduleCommand.ParseKeep(DefaultKeep),
-        BytesPerSecond = CopyOptions.StoredRateOf(parsed) ?? old?.BytesPerSecond ?? 0,
-        VerifyMs = PeriodText.Of(parsed, VerifyEvery) ?? old?.VerifyMs ?? (30 * 24 * HourMillis),
-        RefreshMs = PeriodText.Of(parsed, Refresh) ?? old?.RefreshMs ?? 0,
-    };
+        (uint minutes, string zone) = PlanTime.Of(parsed, old);
+        return new PlanRules
+        {
+            EveryMs = PeriodText.Of(parsed, Every) ?? old?.EveryMs ?? (zone.Length > 0 ? 24 * HourMillis : HourMillis),
+            AtMinutes = minutes,
+            TimeZone = zone,
+            Keep = parsed.GetValue(Keep) is { Length: > 0 } keep ? ScheduleCommand.ParseKeep(string.Join(',', keep))
+                : old?.Keep ?? ScheduleCommand.ParseKeep(DefaultKeep),
+            BytesPerSecond = CopyOptions.StoredRateOf(parsed) ?? old?.BytesPerSecond ?? 0,
+            VerifyMs = PeriodText.Of(parsed, VerifyEvery) ?? old?.VerifyMs ?? (30 * 24 * HourMillis),
+            RefreshMs = PeriodText.Of(parsed, Refresh) ?? old?.RefreshMs ?? 0,
+        };
+    }
+
+    private static string PeriodOf(PlanRules rules) => PeriodText.Format(rules.EveryMs)
+        + (PlanTime.ClockOf(rules) is { } clock ? $" at {clock} {rules.TimeZone}" : "");
 
     private static async ReactorTask RemoveAsync(SnapSession session, ParseResult parsed)
     {
@@ -128,7 +146,7 @@ internal static class PlanCommand
 
     private static string[] CellsOf(PlanRules rules) =>
     [
-        PeriodText.Format(rules.EveryMs), ScheduleCommand.Format(rules.Keep),
+        PeriodOf(rules), ScheduleCommand.Format(rules.Keep),
         rules.BytesPerSecond == 0 ? "-" : $"{SizeText.Format(rules.BytesPerSecond)}/s",
         rules.VerifyMs == 0 ? "-" : PeriodText.Format(rules.VerifyMs),
         rules.RefreshMs == 0 ? "-" : PeriodText.Format(rules.RefreshMs),
@@ -140,6 +158,8 @@ internal static class PlanCommand
         json.WriteString("target", target);
         json.WriteString("repo", repo);
         json.WriteNumber("every_ms", plan.Rules.EveryMs);
+        json.WriteString("at", PlanTime.ClockOf(plan.Rules) ?? "");
+        json.WriteString("time_zone", plan.Rules.TimeZone);
         json.WriteString("keep", ScheduleCommand.Format(plan.Rules.Keep));
         json.WriteNumber("bytes_per_second", plan.Rules.BytesPerSecond);
         json.WriteNumber("verify_every_ms", plan.Rules.VerifyMs);

@@ -22,7 +22,7 @@ internal sealed record PlanEstimate(long DataBytes, PlanRules Rules)
     public string Describe(bool isNew) =>
         $"\n{(isNew ? "the first" : "a full")} backup reads about {SizeText.Format(DataBytes)}, in "
         + $"{PeriodText.Format(RoundedSeconds * 1000)} at {SizeText.Format(Rate)}/s"
-        + (Rules.BytesPerSecond > 0 ? "" : "; far longer on a busy host, without --rate")
+        + (Rules.BytesPerSecond > 0 ? "" : "; on a busy host up to a period and a half")
         + (Rules.VerifyMs == 0 ? "" : $"\nevery {PeriodText.Format(Rules.VerifyMs)}, a verification reads as much "
             + "from the repository, and the changes that it keeps")
         + (Rules.VerifyMs == 0 || Seconds < Rules.VerifyMs / 1000 ? "" : ": that never ends, so raise --verify-every");

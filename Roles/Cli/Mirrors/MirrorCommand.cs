@@ -52,10 +52,17 @@ internal static class MirrorCommand
         {
             Description = "Roll nothing back, and leave the images unfinished. Works for a lost mirror, too.",
         };
+        Option<string?> standby = new("--standby")
+        {
+            Description = "At the primary: forget this standby, whose site is lost. Give its name or its cluster's id.",
+            HelpName = "SITE",
+        };
         return OfVolume(new("rm", "End a mirror. Its standbys become ordinary images, with the last complete backup. "
                 + "With the name of an image that has left its group, only that image is freed.",
-            "fastblock mirror rm vol/db") { force, Repo, CopyOptions.NoProgress },
-            mirror => MirrorSetup.RemoveAsync(mirror, mirror.Parsed.GetValue(force)));
+            "fastblock mirror rm vol/db", "fastblock mirror rm vol/db --standby lyon")
+            { force, standby, Repo, CopyOptions.NoProgress },
+            mirror => mirror.Parsed.GetValue(standby) is { } site ? MirrorSetup.ForgetAsync(mirror, site)
+                : MirrorSetup.RemoveAsync(mirror, mirror.Parsed.GetValue(force)));
     }
 
     private static ManualCommand CreateTest()

@@ -30,24 +30,39 @@ internal static class MirrorList
             json.WriteString("series", SeriesFolder.Parse(series.Folder)?.IdText);
             json.WriteString("site", series.Mirror?.Site);
             json.WriteString("backup", state.Backup);
-            json.WriteNumber("recovery_point_ms", state.ProtectedMs);
+            json.WriteNumber("recovery_point_ms", PointOf(series));
             json.WriteNumber("transferred_bytes", state.UploadedBytes);
             json.WriteBoolean("handed_over", MirrorRules.IsHeir(series, map.Cluster!));
-            json.WriteString("late", one.Late);
+            json.WriteString("late", LateOf(one));
             json.WriteString("trouble", series.Trouble);
             json.WriteString("split", state.Split);
-            CommandOutput.WriteStrings(json, "standbys", StandbysOf(series));
+            CommandOutput.WriteStrings(json, "standbys", StandbysOf(series).Select(site => site.Name));
         }, new TextTable("VOLUME", "ROLE", "REPO", "RECOVERY POINT", "STATE"), one =>
         [
             one.Name, MirrorRules.NameOf(one.Record.Role), one.Repo,
-            one.Record.State.ProtectedMs == 0 ? "-" : WallTime.Format(one.Record.State.ProtectedMs),
+            PointOf(one.Record) is > 0 and long point ? WallTime.Format(point) : "-",
             StateOf(one, map.Cluster!),
         ]);
         return ExitCode.Ok;
     }
 
-    private static string[] StandbysOf(SeriesRecord series) =>
-        series.Role is SeriesRole.Primary ? [.. series.State.Standbys.Select(site => site.Name)] : [];
+    private static List<SiteName> StandbysOf(SeriesRecord series) =>
+        series.Role is SeriesRole.Primary ? [.. series.State.Standbys] : [];
+
+    /// <summary>A site that writes backups has the point of its best standby; 0 = none is known.</summary>
+    private static long PointOf(SeriesRecord series) => series.Role is SeriesRole.Primary or SeriesRole.Demoting
+        ? series.State.Standbys.Max(site => (long?)site.AppliedMs) ?? 0 : series.State.ProtectedMs;
+
+    private static string LateOf(SeriesStatus status) =>
+        status.Late.Length > 0 ? status.Late : StandbyText.DescribeLate(status.Record);
+
+    private static string DescribeStandbys(List<SiteName> sites)
+    {
+        if (sites.Count == 0) { return "no standby is known"; }
+        return sites.TrueForAll(site => site is { AppliedMs: > 0, Trouble: "" })
+            ? $"ok, followed by {string.Join(", ", sites.Select(site => site.Name))}"
+            : string.Join("; ", sites.Select(StandbyText.Describe));
+    }
 
     private static string StateOf(SeriesStatus status, ClusterInfo cluster) => status.Record switch
     {
@@ -55,12 +70,13 @@ internal static class MirrorList
         { State.Split: [_, ..] split } => $"split: {split}",
         { Trouble: [_, ..] trouble } => $"failing: {trouble}",
         { } series when MirrorRules.IsHeir(series, cluster) => "ready for 'mirror promote'",
-        _ when status.Late.Length > 0 => $"late: {status.Late}",
+        _ when LateOf(status) is [_, ..] late => $"late: {late}",
         _ when status.Progress is { TotalBytes: > 0 } job =>
             $"copying, {SizeText.Format(job.DoneBytes)} of {SizeText.Format(job.TotalBytes)}",
         { Role: SeriesRole.Demoting } => "waiting for the last backup",
         { State.ProtectedMs: 0 } => "waiting for the first backup",
         { State.Heir.IsEmpty: false } => "waiting for the new primary",
-        { } series => StandbysOf(series) is [_, ..] sites ? $"ok, followed by {string.Join(", ", sites)}" : "ok",
+        { Role: SeriesRole.Primary } series => DescribeStandbys(StandbysOf(series)),
+        _ => "ok",
     };
 }

@@ -51,6 +51,32 @@ internal static class MirrorSetup
         });
     }
 
+    /// <summary>Takes a lost standby off the primary's list. One that still runs announces itself again.</summary>
+    public static async ReactorTask ForgetAsync(MirrorRun mirror, string site)
+    {
+        SeriesStatus series = await mirror.FindAsync();
+        if (series.Record.Role is not SeriesRole.Primary)
+        {
+            throw new OperatorException(ExitCode.WrongState, $"'{mirror.Name}' is a standby: do that at its primary");
+        }
+        string name = await mirror.WithRepoAsync(series.Repo, async repo =>
+        {
+            StandbyMarkers markers = await StandbyMarkers.ReadAsync(repo, series.Record.Lineage);
+            bool isId = Guid.TryParse(site, out Guid id);
+            SiteName lost = markers.Sites.FindAll(one => isId ? MirrorSources.IdOf(one) == id : one.Name == site) switch
+            {
+                [SiteName only] => only,
+                [] => throw new OperatorException(ExitCode.NotFound, $"'{mirror.Name}' has no standby '{site}'"),
+                { } several => throw new OperatorException(ExitCode.Usage, $"several standbys are called '{site}': "
+                    + $"give one of {string.Join(", ", several.Select(MirrorSources.IdOf))}"),
+            };
+            await markers.ForgetAsync(MirrorSources.IdOf(lost));
+            return lost.Name;
+        });
+        mirror.Print($"the standby '{name}' of '{mirror.Name}' is forgotten with the next backup",
+            json => json.WriteString("forgotten", name));
+    }
+
     /// <returns>False unless the mirror exists, and only its rate is to change.</returns>
     private static async ReactorTask<bool> TryChangeRateAsync(MirrorRun mirror, string from)
     {

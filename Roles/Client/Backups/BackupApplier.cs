@@ -33,6 +33,9 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
 
     public long DownloadedBytes => _fetcher.DownloadedBytes;
 
+    /// <summary>Number of the zone that is being applied, or at which the run has failed.</summary>
+    public long Zone { get; private set; }
+
     public async ReactorTask RunAsync()
     {
         if (target.Image.SizeBytes != backup.SizeBytes)
@@ -42,6 +45,7 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
         for (long number = 0; number < _repo.Options.ZonesOf(backup.SizeBytes); number++)
         {
             meter.Advance(0);
+            Zone = number;
             ImageZone zone = new(_repo.Options, number, backup.SizeBytes);
             if (await SuspectsAsync(zone) is { IsEmpty: false } suspects) { await ApplyAsync(zone, suspects); }
         }

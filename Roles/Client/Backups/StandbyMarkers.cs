@@ -79,6 +79,18 @@ internal sealed class StandbyMarkers(Repository repo, ulong lineage)
             .Where(folder => folder.Site == SeriesFolder.SiteOf(cluster)).Select(folder => folder.ToString())];
         await SetAsync(cluster, own.Count == 0 ? null
             : new StandbyMarker { Site = new SiteName { Cluster = UuidBytes.ToBytes(cluster) }, Ended = { own } });
+        await (await StandbyReports.ListAsync(repo, lineage)).SetAsync(cluster, null);
+    }
+
+    /// <summary>Takes the name from the marker of a lost cluster. Only that cluster can say that further folders have
+    /// ended.</summary>
+    public async ReactorTask ForgetAsync(Guid cluster)
+    {
+        SiteName nameless = new() { Cluster = UuidBytes.ToBytes(cluster) };
+        List<string> ended =
+            [.. Markers.Where(one => one.Site.Cluster == nameless.Cluster).SelectMany(one => one.Ended).Distinct()];
+        await SetAsync(cluster, ended.Count == 0 ? null : new StandbyMarker { Site = nameless, Ended = { ended } });
+        await (await StandbyReports.ListAsync(repo, lineage)).SetAsync(cluster, null);
     }
 
     private static bool IsMarker(StoreEntry entry) => entry is { IsFolder: false, Name.Length: NameChars }

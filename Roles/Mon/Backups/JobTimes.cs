@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Mon.Backups;
 
@@ -45,15 +46,24 @@ internal sealed class JobTimes(MonFacts facts, SeriesTargets targets)
         if (series.State.Manifest.Length == 0 || series.State.NeedsRepair) { return 0; }
         // Once in a period, or a manager could push the older backups out of the retention.
         if (Math.Abs(wallMillis - series.KeysMs) >= every && targets.HasNewKeys(series)) { return 0; }
-        long last = series.State.ProtectedMs;
+        (long began, long end) = PeriodOf(series, targets.PlanOf(series)!);
+        return began > wallMillis ? 0 : end - wallMillis;
+    }
+
+    /// <summary>Returns the period of the last backup. Without a time of day, the series spread over it.</summary>
+    private static (long Began, long End) PeriodOf(SeriesRecord series, PlanRecord plan)
+    {
+        long last = series.State.ProtectedMs, every = plan.Rules.EveryMs;
+        if (plan.Rules.TimeZone.Length > 0) { return TimeOfDay.PeriodAt(plan, last); }
         long began = last - ((last + (long)(Mix.Bits(series.Id) % (ulong)every)) % every);
-        return began > wallMillis ? 0 : began + every - wallMillis;
+        return (began, began + every);
     }
 
     /// <summary>Tidying voids the checkpoints of a waiting snapshot, so it waits unless room is needed. Then it also
     /// applies a changed rule, which is otherwise left to the next backup.</summary>
     private long? OfTidy(SeriesRecord series, long wallMillis) => series.State.Catalog.Length == 0 ? null
         : series.Removals.Count > 0 || series is { TroubleKind: JobKind.Tidy, Trouble.Length: > 0 } ? 0
+        : targets.IsUnchecked(series) && series.Waiting.Count == 0 ? 0
         : series.LacksRoom && !Equals(targets.RulesOf(series)?.Keep, series.State.Rules?.Keep) ? 0
         : series.State.TidyMs == 0 || series is { Waiting.Count: > 0, LacksRoom: false } ? null
         : series.State.TidyMs - wallMillis;

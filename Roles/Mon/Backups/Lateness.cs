@@ -4,20 +4,18 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.State;
+using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Backups;
 
 /// <summary>Tells whether a series has missed its periods, and why. It needs no word from a worker.</summary>
 internal sealed class Lateness(MonFacts facts, SeriesTargets targets)
 {
-    /// <summary>Period of a standby that has applied no backup yet, and so does not know the primary's.</summary>
-    private const long FirstCopyMillis = 3_600_000;
-
     /// <returns>Null if the series is not late.</returns>
     public string? WhyLate(SeriesRecord series, LeaderTime now)
     {
         long allowed = series.Role is not SeriesRole.Standby ? 2 * (targets.RulesOf(series)?.EveryMs ?? 0)
-            : 3 * (series.State.Rules?.EveryMs ?? (series.State.ProtectedMs == 0 ? FirstCopyMillis : 0));
+            : 3 * (series.State.Rules?.EveryMs ?? (series.State.ProtectedMs == 0 ? MirrorRules.FirstCopyMillis : 0));
         long since = series.State.ProtectedMs != 0 ? series.State.ProtectedMs : series.CreatedMs;
         // The primary of an unchanged volume writes no backups until it learns of the standby.
         if (series.Role is SeriesRole.Standby) { since = Math.Max(since, series.CreatedMs); }

@@ -88,6 +88,11 @@ internal sealed class SeriesTargets(MonFacts facts)
         && series.Base?.Images.All(id => Map.Snapshots.Find(new ImageId(id), series.Base.Id) is not null) is not true
             ? $"{full}; a snapshot would stop overwrites, too, so free some space first" : null;
 
+    /// <summary>True if the repository has moved, and no job has looked for the series' files in the new place.
+    /// </summary>
+    public bool IsUnchecked(SeriesRecord series) => series is { Role: SeriesRole.Primary, State.Catalog.Length: > 0 }
+        && Table.Repos.GetValueOrDefault(series.Repo) is { } repo && series.State.CheckedMove != repo.Moved;
+
     /// <summary>True if the key slots of an image have changed since the base was taken.</summary>
     public bool HasNewKeys(SeriesRecord series) => series.Base is { } held && held.Images.Any(id =>
         facts.Store.TryGet(MapKeys.ImageKey(new ImageId(id)), out StoreValue keys) && keys.Revision > held.Id);

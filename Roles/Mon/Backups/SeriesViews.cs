@@ -21,6 +21,7 @@ internal sealed class SeriesViews(MonFacts facts, SeriesTargets targets)
             Repo = facts.Store.Backups.Repos.GetValueOrDefault(series.Repo)?.Name ?? "",
             Rules = targets.RulesOf(series),
             Grouped = targets.IsGrouped(series.Repo, series.Image),
+            Unchecked = targets.IsUnchecked(series),
             Running = runs ? series.Job : JobKind.None,
             Progress = facts.Workers.JobOf(series, now.Nanos)?.Progress,
             Host = runs ? facts.Workers.Find(series.Worker)?.Host ?? "" : "",

@@ -46,9 +46,11 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
             result.Jobs.Add(Grant(worker, series, kind, changes, now));
         }
         result.Valid.AddRange(worker.Jobs.Values.Select(job =>
-            new JobProgress(job.Progress) { BytesPerSecond = RateOf(job, now.Nanos) }));
+            new JobProgress(job.Progress) { BytesPerSecond = RateOf(job, now.Nanos), Awaited = IsAwaited(job) }));
         return Do(changes, new ControlReply { WorkPollResult = result });
     }
+
+    private bool IsAwaited(RunningJob job) => Table.Series[job.Progress.Series].Waiting.Any(held => held.Asked);
 
     /// <summary>Lets a listed job go on if it has the turn, or only waits for the answer to its last step.</summary>
     private void Keep(SeenWorker worker, JobProgress listed, long nowNanos)
@@ -67,6 +69,7 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         JobProgress progress = (worker.Jobs[series.Id] = JobOf(series, granted)).Progress;
         (progress.DoneBytes, progress.TotalBytes) = (listed.DoneBytes, listed.TotalBytes);
         progress.LeftSeconds = listed.LeftSeconds;
+        progress.Slowed = listed.Slowed;
     }
 
     private RunningJob JobOf(SeriesRecord series, JobClass of) => new(series.Job, of,

@@ -90,6 +90,8 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
             SeriesReset.ClearTrouble(series);
         }
         MonChanges changes = new(facts.Store);
+        // A worker of 0.4.0 does not look for missing files.
+        isStuck |= series.Job is JobKind.Tidy && targets.IsUnchecked(series);
         if (mirrors.Done(series, step, changes) is { } refusal) { return refusal; }
         Put(changes, series, hasNewBase: step.Snapshot != 0);
         facts.JobPauses.NoteRepoWorks(series.Repo);

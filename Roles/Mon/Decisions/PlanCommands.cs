@@ -27,7 +27,8 @@ internal sealed class PlanCommands(MonFacts facts, SeriesTargets targets)
         {
             return Refuse(ControlStatus.StatusNotFound, "the target of the plan does not exist");
         }
-        if (WhyWrong(plan.Rules ?? new PlanRules()) is { } wrong) { return Invalid(wrong); }
+        PlanRules rules = plan.Rules ?? new PlanRules();
+        if ((WhyWrong(rules) ?? WhyNotNew(rules)) is { } wrong) { return Invalid(wrong); }
         plan.Pool = targets.FindImage(plan.Image)?.Pool.Value
             ?? facts.Map.Snapshots.Groups.GetValueOrDefault(plan.Group)?.Pool ?? plan.Pool;
         PlanRecord? old = Table.FindPlan(plan.Repo, plan.Pool, plan.Image, plan.Group);
@@ -52,6 +53,20 @@ internal sealed class PlanCommands(MonFacts facts, SeriesTargets targets)
         : Refuse(ControlStatus.StatusFailed,
             $"the cluster has {BackupLimits.Plans} plans, which is the limit: give plans to whole pools");
 
+    /// <summary>Judges what a promotion takes over all the same, since its volume would otherwise have no plan.
+    /// </summary>
+    private static string? WhyNotNew(PlanRules rules)
+    {
+        long kept = KeepRules.CountsOf(rules.Keep).Sum(count => (long)count);
+        if (kept > BackupLimits.KeptBackups)
+        {
+            return $"the counts of --keep add up to {kept}, and the limit is {BackupLimits.KeptBackups}: keep older "
+                + "backups by the hour or day, as in last=1440,hourly=168";
+        }
+        return rules.TimeZone.Length == 0 || TimeOfDay.FindZone(rules.TimeZone) is not null ? null
+            : "the monitors do not know that time zone: install the package tzdata on their hosts, or use UTC";
+    }
+
     public string? WhyWrong(PlanRules rules)
     {
         long least = facts.Options.Backups.LeastPeriodMillis;
@@ -60,7 +75,7 @@ internal sealed class PlanCommands(MonFacts facts, SeriesTargets targets)
                 ? $"each period of a plan is {PeriodText.Format(least)} to 100 years"
             : rules.BytesPerSecond < 0 ? "the rate of a plan is not negative"
             : KeepRules.CountsOf(rules.Keep ?? new KeepRule()).All(count => count == 0)
-                ? "a plan must keep at least one backup" : null;
+                ? "a plan must keep at least one backup" : TimeOfDay.WhyWrong(rules);
 
         bool IsPeriod(long millis) => millis >= least && millis <= ClusterLimits.MaxKeepMillis;
     }

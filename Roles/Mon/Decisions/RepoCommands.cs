@@ -48,6 +48,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
             Encrypted = !access.Key.IsEmpty,
             Host = given.Host,
             Version = facts.Store.Revision + 1,
+            Moved = old is not null && Moves(old, given, access) ? facts.Store.Revision + 1 : old?.Moved ?? 0,
         };
         MonChanges changes = BeginChange(facts.Store);
         changes.Put(BackupKeys.Repo(repo.Id), repo.ToByteArray());
@@ -92,6 +93,11 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
 
     private RepoAccess? AccessOf(RepoRecord repo) => facts.Store.TryGet(BackupKeys.Access(repo.Id), out StoreValue kept)
         && ProtoReader.TryParse(RepoAccess.Parser, kept.Bytes, out RepoAccess access) ? access : null;
+
+    /// <summary>True if the files may be others from now on. Another host may have another disk in that folder.
+    /// </summary>
+    private bool Moves(RepoRecord old, RepoRecord given, RepoAccess access) => old.Location != given.Location
+        || AccessOf(old)?.Endpoint != access.Endpoint || (access.Folder.Length > 0 && old.Host != given.Host);
 
     private MonVerdict? WhyNotSame(RepoRecord old, RepoAccess access) =>
         old.Uuid != access.Uuid ? Differs($"another repository is called {old.Name} already: choose another name")

@@ -13,10 +13,6 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// mean another image. Only the OSDs can tell which side is the cluster.</summary>
 internal sealed class SplitGuard(MonFacts facts)
 {
-    public const string LacksMapText = "this monitor replaces lost ones, and no OSD has brought the cluster's map: "
-        + "restart the OSDs once with --new-monitors, then run 'fastblock mon recover --force'; if they are all "
-        + "lost, make a new cluster";
-
     /// <param name="rights">Null = the caller has all.</param>
     /// <returns>Null if the request may be decided.</returns>
     public MonVerdict? WhyNot(ControlRequest request, Caller caller, ClientInfo? rights, long nowNanos)
@@ -25,7 +21,7 @@ internal sealed class SplitGuard(MonFacts facts)
         // The backup of an empty store could take the place of a good one.
         if (facts.ReplacesLostMons && (!isAlwaysServed || request.MonBackup is not null))
         {
-            return MonVerdict.WrongState(LacksMapText);
+            return MonVerdict.WrongState(MonNotes.LacksMapText);
         }
         if (isAlwaysServed) { return null; }
         if (facts.OsdReports.HearsAny(nowNanos, facts.Options.OsdDownAfterNanos) || !facts.HasBootedOsds)

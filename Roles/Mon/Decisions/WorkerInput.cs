@@ -30,11 +30,19 @@ internal static class WorkerInput
         state.UndeletedBytes = Math.Clamp(state.UndeletedBytes, 0, state.StoredBytes);
         if (state.Rules is { EveryMs: <= 0 or > ClusterLimits.MaxKeepMillis }) { state.Rules = null; }
         state.Standbys.Clear();
-        state.Standbys.AddRange(given.Standbys.Take(BackupLimits.Standbys)
-            .Select(site => new SiteName(site) { Name = Cut(site.Name, ClusterLimits.MaxTextChars) }));
+        state.Standbys.AddRange(given.Standbys.Take(BackupLimits.Standbys).Select(Fit));
         return IsName(state.Catalog) && IsName(state.Manifest) && state.CalculateSize() <= BackupLimits.StateBytes
             ? state : null;
     }
+
+    private static SiteName Fit(SiteName site) => new(site)
+    {
+        Name = Cut(site.Name, ClusterLimits.MaxTextChars),
+        AppliedMs = Date(site.AppliedMs),
+        SinceMs = Date(site.SinceMs),
+        // All standbys together must fit into the state.
+        Trouble = string.Concat(Cut(site.Trouble, 200).Select(letter => char.IsAscii(letter) ? letter : '?')),
+    };
 
     private static long Date(long millis) => Math.Clamp(millis, 0, LastMillis);
 }

@@ -51,6 +51,12 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
             if (image.IsStandby) { Check(image); }
         }
         foreach (RepoRecord repo in Table.Repos.Values) { Check(repo); }
+        foreach (string zone in Table.Plans.Values.Select(plan => plan.Rules.TimeZone).Distinct())
+        {
+            if (zone.Length == 0 || TimeOfDay.FindZone(zone) is not null) { continue; }
+            Add(HealthCode.BackupLate, "the leading monitor lacks the time zone of a plan, which runs by UTC "
+                + "meanwhile: install the package tzdata there, and restart it");
+        }
         return _found;
     }
 
@@ -64,6 +70,11 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
             Add(series.Role is SeriesRole.Standby ? HealthCode.MirrorLate : HealthCode.BackupLate, series,
                 $"{last}; {why}");
         }
+        else if (series is { TroubleOfRepo: false, TroubleKind: not JobKind.Verify })
+        {
+            Add(HealthCode.BackupFailing, series, series.Trouble);
+        }
+        Add(HealthCode.MirrorLate, series, StandbyText.DescribeLate(series));
         if (series.Role is SeriesRole.Promoting && !series.Members.Any(member =>
             targets.FindImage(member.Image) is { } image && facts.ImageUsers.IsOwnerAlive(image, now.Nanos)))
         {
@@ -80,6 +91,7 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
 
     private bool HasWork(SeriesRecord series) => series.Role is SeriesRole.Standby or SeriesRole.Demoting
         || series.Waiting.Count + series.Removals.Count > 0 || series.State.Verifying is not null
+        || targets.IsUnchecked(series)
         || (targets.RulesOf(series) is not null && targets.WhyIdle(series) is null);
 
     private void Check(ImageInfo standby)

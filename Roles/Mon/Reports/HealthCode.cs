@@ -319,6 +319,10 @@ internal sealed class HealthCode
         "{0} volume[|s] [has|have] missed two backups or more",
         "newer writes would be lost with the cluster: remove the cause that is named; the plan then catches up");
 
+    public static readonly HealthCode BackupFailing = new("BACKUP_FAILING", HealthLevel.HealthWarn,
+        "the last job of {0} volume[|s] has failed",
+        "remove the cause that is named; the workers repeat the job, at least every 5 minutes");
+
     public static readonly HealthCode BackupDamaged = new("BACKUP_DAMAGED", HealthLevel.HealthWarn,
         "{0} volume[|s] [has|have] damaged backups",
         "check the repository's storage; the next backup is whole again; 'fastblock backup ls' marks the damaged "
@@ -350,8 +354,8 @@ internal sealed class HealthCode
 
     public static readonly HealthCode MirrorLate = new("MIRROR_LATE", HealthLevel.HealthWarn,
         "{0} mirror[|s] [has|have] missed three backups or more, or follow[s|] none",
-        "remove the cause that is named, and see 'fastblock health' at the primary; if that site is lost, run "
-            + "'fastblock mirror promote --force'");
+        "remove the cause that is named, and see 'fastblock health' at the other site; if the primary is lost, run "
+            + "'fastblock mirror promote --force'; if a standby is, run 'fastblock mirror rm --standby SITE'");
 
     public static readonly HealthCode MirrorSplit = new("MIRROR_SPLIT", HealthLevel.HealthWarn,
         "{0} mirrored volume[|s] [has|have] diverged between sites",

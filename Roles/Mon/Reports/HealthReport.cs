@@ -4,7 +4,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Backups;
-using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Snapshots;
@@ -94,7 +93,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
             if (facts.HasGoneAlone(mon.Id, nowNanos)) { alone.Add(text); }
         }
         AddItem(result, HealthCode.MonSplitBrain, alone);
-        AddItem(result, HealthCode.MonStoreOld, facts.ReplacesLostMons ? [SplitGuard.LacksMapText] : []);
+        AddItem(result, HealthCode.MonStoreOld, facts.ReplacesLostMons ? [MonNotes.LacksMapText] : []);
         AddItem(result, HealthCode.MonDown, away, members.Count);
         AddItem(result, HealthCode.MonEven, members.Count % 2 == 0 ? members : []);
         AddItem(result, HealthCode.MonChanging, changing);

@@ -7,6 +7,10 @@ internal static class BackupLimits
     public const int Plans = 1024;
     public const int Series = 100_000;
 
+    /// <summary>Backups that a rule may keep. A catalog has room for 10,000, with those that have expired in
+    /// the last two hours.</summary>
+    public const int KeptBackups = 9000;
+
     /// <summary>Removed backups of one series that wait for a worker.</summary>
     public const int Removals = 256;
 

@@ -15,7 +15,7 @@ License: Apache-2.0 AND MIT AND BSD-2-Clause AND BSD-3-Clause AND Zlib
 AutoReqProv: no
 Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libssl.so.3()(64bit)
 Requires(post): /usr/bin/systemd-sysusers
-Recommends: qemu-img, gzip, xz, zstd, bzip2
+Recommends: qemu-img, gzip, xz, zstd, bzip2, tzdata
 Suggests: nvme-cli
 
 %description

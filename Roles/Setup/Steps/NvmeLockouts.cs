@@ -63,7 +63,8 @@ internal sealed class NvmeLockouts(ClusterMap map, string ownHost)
         IEnumerable<GatewayInfo> gateways = map.Fabrics.Gateways
             .Where(one => name is null ? one.IsAlive && one.Host == HostName.Full : one.Name == name);
         bool hasTrust = HasTrust(process.Options, config);
-        return [.. gateways.SelectMany(one => lockouts.At(one, hasTrust, "its configuration", hasStrangers)).Distinct()];
+        return [.. gateways.SelectMany(one => lockouts.At(one, hasTrust, "its configuration", hasStrangers))
+            .Distinct()];
     }
 
     /// <summary>Returns a line for each loss at a gateway of 0.4.0 that serves a single image.</summary>

@@ -6,6 +6,9 @@ namespace Fastblock.Roles.Shared.Cluster;
 /// <summary>Facts about a mirror's series on which commands and monitors must agree.</summary>
 internal static class MirrorRules
 {
+    /// <summary>Period of a standby that has applied no backup yet.</summary>
+    public const long FirstCopyMillis = 3_600_000;
+
     /// <summary>The highest era that a folder can have. Only a forged name comes near it.</summary>
     public const uint MaxEra = int.MaxValue - 1;
 

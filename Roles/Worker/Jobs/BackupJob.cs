@@ -23,6 +23,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
     private readonly List<BackupMember> _members = [];
     private OwnFolder? _folder;
     private BackupManifest? _checkpoint;
+    private KnownStandbys _standbys = new();
 
     private bool IsMirrored => repo.Mirrored.Contains(job.Series.Lineage) || job.Series.Mirror is not null;
 
@@ -32,6 +33,16 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
 
     public async ReactorTask RunAsync()
     {
+        if (job.Series.Waiting.Count > 0)
+        {
+            _folder = await OwnFolder.OpenAsync(job, repo.Repo);
+            _checkpoint = await _folder.CheckpointAsync();
+            if (job.Series.LacksRoom && await _folder.HasOrphansAsync(_checkpoint))
+            {
+                await _folder.DropLeftoversAsync();
+                return;
+            }
+        }
         HeldSnapshots held = await ChooseSnapshotsAsync();
         try { await BackUpAsync(held); }
         catch (OperatorException error)
@@ -60,11 +71,6 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
 
     private async ReactorTask<HeldSnapshots> ChooseSnapshotsAsync()
     {
-        if (job.Series.Waiting.Count > 0)
-        {
-            _folder = await OwnFolder.OpenAsync(job, repo.Repo);
-            _checkpoint = await _folder.CheckpointAsync();
-        }
         if (job.Series.Waiting.FirstOrDefault(MustFinish) is { } old) { return old; }
         await job.TakeSnapshotsAsync([]);
         return job.Series.Waiting.FirstOrDefault() ?? throw SnapshotLost();
@@ -87,6 +93,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
                 + "is the limit: remove some with 'fastblock backup rm'")
             { Reason = ErrorCode.QuotaExceeded };
         }
+        if (IsMirrored) { _standbys = await KnownStandbys.ReadAsync(repo.Repo, folder.Name.Lineage, job.Cluster); }
         BackupManifest manifest = new() { Name = job.Order.Name, Group = job.Series.Group != 0, TakenMs = taken };
         CatalogEntry entry = await WriteAsync(folder, held, manifest);
 
@@ -94,7 +101,8 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         (state.Manifest, state.Backup, state.Facts) = ($"{CatalogEntries.FileOf(entry)}", entry.Name, facts);
         (state.ProtectedMs, state.BackupMs, state.UploadedBytes) = (taken, taken, entry.UploadedBytes);
         state.OldestLayerMs = manifest.Images.SelectMany(image => image.Tables).Min(one => (long?)one.OldestMs) ?? 0;
-        if (folder.AcceptedTurn == 0) { (state.VerifiedMs, folder.Catalog.BeganMs) = (taken, taken); }
+        bool isFirst = folder.AcceptedTurn == 0 || folder.Catalog.BeganMs == 0;
+        if (isFirst) { (state.VerifiedMs, folder.Catalog.BeganMs) = (taken, taken); }
         JobDone done = new() { Snapshot = held.Id };
         await NoteSitesAsync(folder, done);
         await folder.CommitAsync(done, mustSweep: false);
@@ -106,7 +114,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
     private async ReactorTask<bool> IsUnchangedAsync(ulong facts)
     {
         SeriesState state = job.State;
-        if (_folder is not null || IsMirrored || state.Facts != facts || state.Standbys.Count > 0
+        if (_folder is not null || IsMirrored || state.Facts != facts || state.Standbys.Count > 0 || job.HasMoved
             || state is not { NeedsRepair: false, Warning: "", Split: "" }
             || Math.Abs(job.NowMillis - state.BackupMs) >= job.Context.RenewMillis
             || (state.OldestLayerMs > 0 && state.OldestLayerMs < StaleMillis))
@@ -164,7 +172,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         }
         return _members.ConvertAll(member => member.Changes is not null
             && SavedImage.Of(repo.Repo, folder.Name, manifest, member.Record.Member) is { } old
-                ? new PreviousImage(old, entry!, member.Changes, StaleMillis) : null);
+                ? new PreviousImage(old, entry!, member.Changes, StaleMillis) { Reported = _standbys.Damage } : null);
     }
 
     /// <summary>Throws if a removal or a recovery may have changed what was read.</summary>
@@ -188,7 +196,8 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         if (!IsMirrored) { return; }
         LineageView sites = await LineageView.ReadAsync(repo.Repo, folder.Name.Lineage, uint.MaxValue);
         (state.Split, state.HighestEra) = (sites.DescribeRivalOf(folder.Name, catalog.BeganMs), sites.HighestEra);
-        state.Standbys.AddRange(sites.Markers.Sites.Where(site => site.Cluster != catalog.Cluster));
+        state.Standbys.AddRange(sites.Markers.Sites.Where(site => site.Cluster != catalog.Cluster)
+            .Select(site => _standbys.Describe(site, job.State.Standbys, catalog.BeganMs)));
         if (job.Series.Role != SeriesRole.Demoting) { return; }
         (catalog.Heir, state.Heir) = (job.Series.Mirror!.Heir, job.Series.Mirror.Heir);
         state.Facts = 0;

@@ -18,7 +18,9 @@ internal sealed class BusyHostPace(Reactor reactor, long bytesPerSecond, int cor
     private readonly CopyPace _pace = new(reactor);
     private readonly double _neededCores = Math.Min(1, cores / 2.0);
     private (long Nanos, double? Spare) _last = (reactor.NowNanos, spareSeconds());
-    private bool _isBusy;
+
+    /// <summary>True if the limit applied to the last payment.</summary>
+    public bool IsBusy { get; private set; }
 
     /// <summary>Bytes that were copied under the limit.</summary>
     public long PacedBytes { get; private set; }
@@ -29,10 +31,10 @@ internal sealed class BusyHostPace(Reactor reactor, long bytesPerSecond, int cor
         if (bytesPerSecond > 0 && reactor.NowNanos - _last.Nanos is >= WindowNanos and long nanos)
         {
             double? spare = spareSeconds();
-            _isBusy = (spare - _last.Spare) * Units.NanosPerSecond / nanos < _neededCores * (_isBusy ? Hysteresis : 1);
+            IsBusy = (spare - _last.Spare) * Units.NanosPerSecond / nanos < _neededCores * (IsBusy ? Hysteresis : 1);
             _last = (reactor.NowNanos, spare);
         }
-        if (!_isBusy) { return ReactorTask.Completed; }
+        if (!IsBusy) { return ReactorTask.Completed; }
         PacedBytes += bytes;
         return _pace.PayAsync(bytes, bytesPerSecond);
     }

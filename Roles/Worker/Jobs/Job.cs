@@ -11,6 +11,9 @@ namespace Fastblock.Roles.Worker.Jobs;
 /// <summary>One turn on a series, and its steps with the monitors. Each step throws once the turn is lost.</summary>
 internal sealed class Job(WorkerContext context, JobOrder order)
 {
+    private readonly JobOrder _granted = order;
+    private bool _isSlowed;
+
     public WorkerContext Context => context;
 
     /// <summary>As of the last step.</summary>
@@ -22,14 +25,20 @@ internal sealed class Job(WorkerContext context, JobOrder order)
 
     public ulong Turn { get; } = order.Series.Turn;
 
-    public WorkMeter Meter { get; } = new(context.Reactor)
-    {
-        // A change of sides may wait for the other jobs, with its guests stopped.
-        DefaultPace = order.Series.Role is SeriesRole.Primary && context.BusyHost is { } pace ? pace.PayAsync : null,
-    };
+    public WorkMeter Meter =>
+        field ??= new(context.Reactor) { DefaultPace = context.BusyHost is null ? null : PayAsync };
+
+    /// <summary>The repository's last move as of the grant, and so that of the place which this job uses.</summary>
+    public ulong RepoMove => _granted.Repo.Moved;
+
+    /// <summary>True if no job has looked for the series' files in that place.</summary>
+    public bool HasMoved => State.CheckedMove != RepoMove;
 
     /// <summary>Waiting snapshots that the monitors are to drop when the job has failed; 0 = none.</summary>
     public ulong Unreadable { get; set; }
+
+    /// <summary>True if a command waits for this series, as of the last poll.</summary>
+    public bool IsAwaited { get; set; }
 
     public JobImages Images { get; } = new(context);
 
@@ -48,6 +57,7 @@ internal sealed class Job(WorkerContext context, JobOrder order)
         DoneBytes = Meter.DoneBytes,
         TotalBytes = Meter.TotalBytes == 0 ? 0 : Math.Max(Meter.TotalBytes, Meter.DoneBytes),
         LeftSeconds = Meter.LeftSeconds,
+        Slowed = _isSlowed && Meter.BytesPerSecond == 0,
     };
 
     public void Stop(string why) => Meter.Stop(new OperatorException(ExitCode.WrongState, why));
@@ -95,4 +105,12 @@ internal sealed class Job(WorkerContext context, JobOrder order)
         JobKind.Mirror => $"mirror of {Order.Name} from '{Order.Repo.Name}'",
         _ => $"clean-up of {Order.Name} in '{Order.Repo.Name}'",
     };
+
+    private ReactorTask PayAsync(long bytes)
+    {
+        bool mustHurry = JobDeadline.MustHurry(_granted, Meter, NowMillis) || IsAwaited;
+        ReactorTask paid = mustHurry ? ReactorTask.Completed : context.BusyHost!.PayAsync(bytes);
+        _isSlowed = !mustHurry && context.BusyHost!.IsBusy;
+        return paid;
+    }
 }

@@ -82,6 +82,7 @@ internal sealed class JobRunner(WorkerContext context)
             if (result.Valid.FirstOrDefault(one => (one.Series, one.Turn) == (job.Series.Id, job.Turn)) is { } valid)
             {
                 job.Meter.BytesPerSecond = valid.BytesPerSecond;
+                job.IsAwaited = valid.Awaited;
             }
             else { job.Stop("the monitors have withdrawn the job"); }
         }

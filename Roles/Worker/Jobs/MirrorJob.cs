@@ -17,6 +17,7 @@ namespace Fastblock.Roles.Worker.Jobs;
 internal sealed class MirrorJob(Job job, Repository repo)
 {
     private readonly SeriesState _state = job.State.Clone();
+    private readonly StandbyReporter _reporter = new(job, repo);
 
     /// <summary>The backup that the base equals; null = none.</summary>
     private (SeriesFolder Folder, RepoFileName File)? Applied => job.Series.Base is not null
@@ -30,6 +31,11 @@ internal sealed class MirrorJob(Job job, Repository repo)
         RequireStandbys();
         LineageView sites = await LineageView.ReadAsync(repo, followed.Lineage, followed.Era);
         await AnnounceAsync(sites);
+        if (_state.Warning.Length == 0)
+        {
+            await _reporter.ReportAsync();
+            _state.Warning = _reporter.Warning;
+        }
         SeriesHead head = await FollowAsync(sites, followed);
         string split = sites.DescribeRivalOf(head.Folder, head.Catalog.BeganMs);
         CatalogEntry newest = head.Listed[^1];
@@ -127,7 +133,13 @@ internal sealed class MirrorJob(Job job, Repository repo)
                 Applied = since is { UnsafeBase: false } ? SavedImage.Of(repo, folder, old, member.Member) : null,
                 Changes = since is null || isUntouched ? null : target.ChangesSince(since),
             };
-            await applier.RunAsync();
+            try { await applier.RunAsync(); }
+            catch (DamageException damage) when (damage.File is { Kind: RepoFileKind.Pack } pack)
+            {
+                // The primary reads its manifests and tables in each backup, but no data.
+                await _reporter.ReportAsync(new PackDamage { Pack = pack.ToRef(), Zone = (uint)applier.Zone });
+                throw;
+            }
             _state.UploadedBytes += applier.DownloadedBytes;
         }
         job.Context.Counters.DownloadedBytes += _state.UploadedBytes;

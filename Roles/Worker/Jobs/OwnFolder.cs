@@ -32,6 +32,7 @@ internal sealed class OwnFolder
     {
         (_job, _repo, _head, _listed, State) = (job, repo, head, listed, job.State.Clone());
         Catalog = new(head.Catalog) { Cluster = UuidBytes.ToBytes(job.Cluster), Follows = job.State.Catalog };
+        State.CheckedMove = job.RepoMove;
         Files = new NewFiles(repo, head.Folder, job.Turn, listing,
             () => SpareUploads / (int)Math.Max(1, job.Context.Counters.Running));
     }
@@ -59,7 +60,12 @@ internal sealed class OwnFolder
         {
             SeriesFiles listing = await SeriesFiles.ListAsync(repo, name);
             SeriesHead head = await SeriesHead.ReadAsync(repo, name, listing.Head);
-            if (WhyNotOwn(job, head) is not { } fault) { return new OwnFolder(job, repo, head, listing, began); }
+            if (WhyNotOwn(job, head) is not { } fault)
+            {
+                OwnFolder own = new(job, repo, head, listing, began);
+                if (job.HasMoved) { await own.MarkMissingAsync(); }
+                return own;
+            }
             await RepoIdentity.RequireAsync(repo, writes: true); // another disk may be mounted since the last probe
             why = $"series {name.IdText} cannot be continued: {fault}";
             // A new folder costs a full backup, so damage has to be seen twice. Without a plan, none would follow.
@@ -92,6 +98,28 @@ internal sealed class OwnFolder
             return saved.Checkpoint.Follows == Catalog.Follows ? saved : null;
         }
         catch (DamageException) { return null; }
+    }
+
+    /// <summary>True if jobs that were cut off have left packs which no later one can use.</summary>
+    public async ReactorTask<bool> HasOrphansAsync(BackupManifest? checkpoint)
+    {
+        HashSet<RepoFileName> used = [];
+        try
+        {
+            if (checkpoint is not null) { await Garbage.MarkAsync(_repo, Name, checkpoint, used); }
+        }
+        catch (DamageException) { return true; }
+        return Files.Listing.OfKind(RepoFileKind.Pack)
+            .Exists(pack => pack.Turn > AcceptedTurn && pack.Turn < _job.Turn && !used.Contains(pack));
+    }
+
+    /// <summary>Ends the job with a catalog that adds no backup. Only such a catalog lets it delete the files of
+    /// earlier turns: their worker may be merely frozen, and still write its own.</summary>
+    public async ReactorTask DropLeftoversAsync()
+    {
+        if (Catalog.Name.Length == 0) { (Catalog.Name, Catalog.Group) = (_job.Order.Name, _job.Series.Group != 0); }
+        await CommitAsync(new JobDone(), mustSweep: true);
+        _job.Context.Log.Info($"the {_job} has deleted the files of interrupted attempts, and begins again");
     }
 
     /// <summary>Applies removals and retention, writes the catalog, and ends the job. Only then is anything deleted.
@@ -141,6 +169,17 @@ internal sealed class OwnFolder
             : head.File is not { } file || file.Turn < RepoFileName.Parse(accepted)?.Turn ? "its newest catalog is gone"
             : file.Turn >= job.Turn || head.Catalog.Follows != accepted ? "a copy of this cluster has written to it"
             : null;
+    }
+
+    private async ReactorTask MarkMissingAsync()
+    {
+        if (Sabotage.Is(SabotageKind.MovedRepositoryTrusted)) { return; }
+        MissingFiles missing = new(_repo, Name, Files.Listing);
+        foreach (CatalogEntry entry in Catalog.Backups.Where(one => one.HiddenMs == 0))
+        {
+            _job.Meter.Advance(0);
+            await missing.MarkAsync(entry);
+        }
     }
 
     /// <summary>True if failed jobs, or checkpoints, have left files.</summary>

@@ -60,15 +60,22 @@ internal sealed record Garbage(List<RepoFileName> Files, DamageException? Obstac
         return refusal;
     }
 
+    /// <summary>Adds the tables and packs of a manifest or a checkpoint.</summary>
+    public static async ReactorTask MarkAsync(Repository repo, SeriesFolder folder, BackupManifest manifest,
+        HashSet<RepoFileName> needed)
+    {
+        foreach (TableRef table in manifest.Images.SelectMany(image => image.Tables))
+        {
+            if (!needed.Add(RepoFileName.Of(RepoFileKind.Table, table.File))) { continue; }
+            needed.UnionWith((await repo.TableAsync(folder, table)).Zones.SelectMany(stack => stack.Layers)
+                .SelectMany(layer => layer.Packs).Select(use => RepoFileName.Of(RepoFileKind.Pack, use.File)));
+        }
+    }
+
     private static ReactorTask MarkAsync(Repository repo, SeriesHead head, HashSet<RepoFileName> needed) =>
         Pipeline.RunAsync(head.Catalog.Backups, AtOnce, async entry =>
         {
             BackupManifest manifest = await repo.ManifestAsync(head.Folder, CatalogEntries.FileOf(entry));
-            foreach (TableRef table in manifest.Images.SelectMany(image => image.Tables))
-            {
-                if (!needed.Add(RepoFileName.Of(RepoFileKind.Table, table.File))) { continue; }
-                needed.UnionWith((await repo.TableAsync(head.Folder, table)).Zones.SelectMany(stack => stack.Layers)
-                    .SelectMany(layer => layer.Packs).Select(use => RepoFileName.Of(RepoFileKind.Pack, use.File)));
-            }
+            await MarkAsync(repo, head.Folder, manifest, needed);
         });
 }

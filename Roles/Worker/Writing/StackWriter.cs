@@ -49,6 +49,10 @@ internal sealed class StackWriter(NewFiles files, LayerWriter layers, ImagePort 
         {
             throw new DamageException(files.Folder.Path, "incomplete");
         }
+        if (old is not null && before.IsReported(old) && !Sabotage.Is(SabotageKind.StandbyFindingIgnored))
+        {
+            throw new DamageException(files.Folder.Path, "unreadable at a standby");
+        }
         bool isStale = old is not null && old.Layers.Any(layer => layer.WrittenMs < before.StaleMillis);
         if ((isStale ? zone.All() : await zone.BlocksAsync(before.Changes)) is not { } changed) { return (old, true); }
         if (await zone.BlocksAsync(_stored) is not { } stored) { return (null, old is null); }

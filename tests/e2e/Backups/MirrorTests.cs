@@ -53,7 +53,8 @@ public sealed class MirrorTests
             .GetProperty("recovery_point_ms").GetInt64() >= rejoined);
         Assert.True(b.Try("fastblock mirror rm vol/db --json").Json().GetProperty("marker_removed").GetBoolean());
         Assert.Equal((SumOf(a, "vol/$x"), diverged), (SumOf(b, "vol/$x"), SumOf(b, $"vol/$x@{kept}")));
-        Assert.Matches("primary .* ok\n", a.Run("fastblock backup now vol/db --group; fastblock mirror ls"));
+        Assert.Matches("primary .* - +no standby is known\n",
+            a.Run("fastblock backup now vol/db --group; fastblock mirror ls"));
     }
 
     [Fact]
@@ -104,6 +105,29 @@ public sealed class MirrorTests
         Assert.Equal(a.Run("fastblock image export vol/y - | sha256sum"),
             b.Run("fastblock image export vol/y - | sha256sum"));
         UntilFollows(b);
+    }
+
+    [Fact]
+    public void The_primary_shows_the_point_of_its_standby_and_forgets_a_lost_one()
+    {
+        using BackupRig a = new();
+        a.Run("""
+            fastblock image create vol/x --size 1M; fastblock repo add safe $PWD/safe --out safe.repo
+            fastblock backup plan add vol/x --every 10s; fastblock backup now vol/x
+            """);
+        using (BackupRig b = new())
+        {
+            b.Run($"fastblock repo add safe --from {a.PathOf("safe.repo")}");
+            b.Run("fastblock mirror add vol/x --from safe --site lyon");
+            Shell.Until("the report", () => a.Try("fastblock mirror ls | grep 'ok, followed by lyon'").Code == 0);
+        }
+        long lost = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        a.Run("fastblock backup now vol/x");
+        long point = a.Try("fastblock mirror ls --json").Json()[0].GetProperty("recovery_point_ms").GetInt64();
+        Assert.InRange(point, 1, lost);
+        a.Try("fastblock mirror rm vol/x --standby paris").Refused(3, "has no standby");
+        a.Run("fastblock mirror rm vol/x --standby lyon; fastblock backup now vol/x");
+        Assert.Equal(0, a.Try("fastblock mirror ls --json").Json().GetArrayLength());
     }
 
     private static void UntilFollows(BackupRig site) =>

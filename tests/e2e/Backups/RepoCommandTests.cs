@@ -1,11 +1,14 @@
 using System;
+using System.Collections.Concurrent;
 using System.IO;
 using System.Linq;
+using System.Text;
 using System.Text.Json;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Integration.Stores;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Backups;
@@ -243,6 +246,47 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Try("fastblock repo rm e").Refused(5, "the plan of vol/e");
         rig.Run("fastblock backup plan rm vol/e; fastblock backup rm vol/e --all --repo e; fastblock repo rm e");
         rig.Try("fastblock backup verify --repo e.repo").Refused(3, "no backup");
+    }
+
+    [Fact]
+    public void Images_without_backups_are_listed_and_a_plan_takes_a_time_of_day()
+    {
+        Begin("night");
+        Assert.Matches("vol/night +- +- +0 +0 B +not backed up", rig.Run("fastblock backup status vol"));
+        const string Add = "backup plan add vol/night --to night";
+        Assert.Contains("every 1d at 02:30 Europe/Paris,",
+            rig.Run($"fastblock {Add} --at 2:30 --time-zone Europe/Paris"), StringComparison.Ordinal);
+        Assert.Equal("02:30", Ask($"{Add} --every 12h").GetProperty("at").GetString());
+        rig.Try($"fastblock {Add} --every 1h").Refused(2, "whole days");
+        rig.Try($"fastblock {Add} --at 24:00").Refused(2, "00:00 to 23:59");
+        rig.Try($"fastblock {Add} --time-zone Paris").Refused(2, "Europe/Paris");
+        Assert.Equal("", Ask($"{Add} --at any").GetProperty("time_zone").GetString());
+        Shell.Until("the backup", () => rig.Try("fastblock backup status vol/night | grep ' ok$'").Code == 0);
+        Assert.Equal(1, Ask("backup status vol/night").GetArrayLength());
+        rig.Run("fastblock backup plan rm vol/night");
+    }
+
+    [Fact]
+    public void S3_is_reached_through_the_proxy_of_the_environment()
+    {
+        ConcurrentQueue<string> requests = [];
+        using LoopbackServer proxy = new((stream, _) =>
+        {
+            using StreamReader reader = new(stream);
+            string head = "";
+            while (reader.ReadLine() is { Length: > 0 } line) { head += line + "\n"; }
+            requests.Enqueue(head);
+            string status = head.Contains("Basic dTpw", StringComparison.Ordinal) ? "403 No"
+                : "407 Who\r\nProxy-Authenticate: Basic";
+            string answer = $"HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+            stream.Write(Encoding.ASCII.GetBytes(answer));
+        });
+        rig.Try($"""
+            printf 'AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b' > s3.env; unset no_proxy NO_PROXY
+            https_proxy=http://u:p@{proxy.Address} fastblock repo add far s3://b --endpoint s3.test --credentials s3.env
+            """).Refused(1, $"s3.test (through the proxy {proxy.Address}) is not reached");
+        Assert.Contains(requests, head => head.StartsWith("CONNECT s3.test:443 ", StringComparison.Ordinal)
+            && head.Contains("Basic dTpw", StringComparison.Ordinal));
     }
 
     /// <summary>Makes an image, and a repository of the same name.</summary>

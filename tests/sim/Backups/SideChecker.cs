@@ -18,6 +18,9 @@ internal sealed class SideChecker(SitesScenario scenario, Site site, Site other)
 
     private Guest Guest => site.Guests[0];
 
+    /// <summary>The recovery points that this site has had as a standby; looked up only.</summary>
+    public HashSet<long> Points { get; } = [];
+
     public int Promotions { get; private set; }
 
     public int Bases { get; private set; }
@@ -38,6 +41,8 @@ internal sealed class SideChecker(SitesScenario scenario, Site site, Site other)
             _reader.Begin(ReadBaseAsync);
         }
         if (old.Role is not SeriesRole.Primary && series.Role is SeriesRole.Primary) { OnPromoted(old); }
+        if (series is { Role: SeriesRole.Standby, Base: not null }) { _ = Points.Add(series.State.ProtectedMs); }
+        if (series.Role is SeriesRole.Primary) { CheckStandbys(series); }
     }
 
     /// <returns>Null if the base was read. The next cycle may remove it meanwhile.</returns>
@@ -47,6 +52,15 @@ internal sealed class SideChecker(SitesScenario scenario, Site site, Site other)
         _reader.Begin(ReadBaseAsync);
         _reader.Finish();
         return _reader.Failure;
+    }
+
+    private void CheckStandbys(SeriesRecord primary)
+    {
+        foreach (SiteName standby in primary.State.Standbys.Where(one => one.AppliedMs != 0))
+        {
+            if (scenario.CheckerOf(other).Points.Contains(standby.AppliedMs)) { continue; }
+            throw new SimFailure($"{site.Name} shows a recovery point that {other.Name} has never had");
+        }
     }
 
     /// <summary>The guest and each later backup compare the images with the ledger.</summary>

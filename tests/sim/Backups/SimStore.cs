@@ -81,6 +81,23 @@ internal sealed class SimStore(SimWorld world)
         Tell(kind >= 2 ? "lose" : "rot", path);
     }
 
+    public void Lose(string path)
+    {
+        Damaged.Add(path);
+        Files.Remove(path);
+        Lost[path] = world.Now;
+        Tell("lose", path);
+    }
+
+    public void Flip(string path, int at)
+    {
+        byte[] bytes = [.. Files[path].Bytes];
+        bytes[at] ^= 1;
+        Files[path] = (bytes, Files[path].Millis);
+        Damaged.Add(path);
+        Tell("rot", path);
+    }
+
     private void Tell(string what, string path)
     {
         world.Trace.Add(world.Now, "store", TraceKind.Note, text: $"{what} {path}");

@@ -22,6 +22,8 @@ internal class SitesScenario(SimWorld world) : RepoScenario(world)
     public override string Describe() => $"{base.Describe()}, {Checkers.Sum(one => one.Bases)} bases read, "
         + $"{Checkers.Sum(one => one.Promotions)} promotions{(WasForced ? ", with force" : "")}";
 
+    public SideChecker CheckerOf(Site site) => Checkers[Sites.IndexOf(site)];
+
     public override void Run()
     {
         Build();

@@ -1,6 +1,7 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Worker.Jobs;
 using Xunit;
@@ -37,6 +38,29 @@ public sealed class BusyHostPaceTests
         Assert.InRange(RateAt(meter, 0.5), 15, 17);
         Assert.InRange(RateAt(meter, 1.1), 15, 17);
         Assert.Equal(100, RateAt(meter, 1.5));
+    }
+
+    /// <summary>The last backup is of minute 1, the period an hour, and the job began in minute 61.</summary>
+    [Theory]
+    [InlineData(61, 0, false)]
+    [InlineData(76, 51, false)]
+    [InlineData(76, 49, true)]
+    [InlineData(91, 100, true)]
+    public void A_job_is_slowed_only_while_it_will_end_in_time(int minute, int percent, bool hurries)
+    {
+        const long Minute = 60_000;
+        JobOrder order = new()
+        {
+            Kind = JobKind.Backup,
+            Series = new() { State = new() { ProtectedMs = Minute } },
+            Rules = new() { EveryMs = 60 * Minute },
+            NowMs = 61 * Minute,
+        };
+        WorkMeter meter = new(_bench.Repo.Reactor) { TotalBytes = 100 };
+        meter.Advance(percent);
+        Assert.Equal(hurries, JobDeadline.MustHurry(order, meter, minute * Minute));
+        order.Series.Role = SeriesRole.Demoting;
+        Assert.True(JobDeadline.MustHurry(order, meter, minute * Minute));
     }
 
     [Fact]

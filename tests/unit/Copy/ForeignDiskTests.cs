@@ -181,7 +181,7 @@ public sealed class ForeignDiskTests : IDisposable
         static byte[] Trailer(int length) =>
         [
             .. Encoding.ASCII.GetBytes("FWx0".PadLeft(length - 12, '{')), .. new byte[10], (byte)(length >> 8),
-            (byte)length,
+            (byte)(length & 0xff),
         ];
     }
 

@@ -10,7 +10,7 @@ namespace Fastblock.Roles.Client.Backups.Format;
 /// so no number is used before it has passed here.</summary>
 internal static class FormatRules
 {
-    public const int MaxBackups = 10_000, MaxLayers = 32;
+    public const int MaxBackups = 10_000, MaxLayers = 32, MaxTroubleChars = 200;
 
     public const int MaxDocumentBytes = (int)(16 * Units.MiB), MaxPackBytes = (int)(64 * Units.MiB);
 
@@ -45,6 +45,10 @@ internal static class FormatRules
     public static bool IsValid(StandbyMarker marker) =>
         marker.Site is { Cluster.Length: 16, Name.Length: <= ClusterLimits.MaxTextChars }
         && !marker.Site.Name.Any(char.IsControl);
+
+    public static bool IsValid(StandbyReport report) =>
+        report is { AppliedMs: >= 0 and <= MaxMillis, SinceMs: > 0 and <= MaxMillis }
+        && report.Trouble.Length <= MaxTroubleChars && report.Damage is null or { Pack: not null };
 
     public static bool IsValid(BlobRef? blob, LayerRef layer, int mostPlainBytes) =>
         blob is { Sha256.Length: Blobs.HashBytes, Offset: >= Envelope.HeaderBytes, Length: > 0 }

@@ -44,6 +44,37 @@ public sealed class BackupHealthTests : MirrorFixture
     }
 
     [Fact]
+    public void A_failed_backup_shows_at_once()
+    {
+        Ok(Plan());
+        Fail(Next());
+        Assert.Equal("vol/a in repository vault: s3://bucket is full", Details("BACKUP_FAILING"));
+        Tend(Minute);
+        _ = Back(Next());
+        Assert.Empty(Details("BACKUP_FAILING"));
+    }
+
+    [Theory]
+    [InlineData(3, 9, "")]
+    [InlineData(4, 9, "lyon has the state of")]
+    [InlineData(4, 2, "")] // it was added anew
+    [InlineData(null, 4, "lyon has no complete copy")]
+    public void A_primary_names_a_standby_that_has_missed_three_backups(int? appliedAgo, int sinceAgo, string words)
+    {
+        Ok(Plan());
+        long now = Mon.WallMillis;
+        SiteName lyon = new() { Name = "lyon", AppliedMs = now - (appliedAgo * Hour) ?? 0 };
+        lyon.SinceMs = now - (sinceAgo * Hour);
+        _ = Back(Next(), state =>
+        {
+            (state.BackupMs, state.Rules) = (now, Rules());
+            state.Standbys.Add(lyon);
+        });
+        Assert.Equal(words.Length == 0, Details("MIRROR_LATE").Length == 0);
+        Assert.Contains(words, Details("MIRROR_LATE"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_mirror_is_late_after_three_periods_or_an_interrupted_promotion()
     {
         Cycle([1], state => state.ProtectedMs -= Day); // the volume has not changed since
