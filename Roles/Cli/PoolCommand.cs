@@ -1,9 +1,11 @@
+using System;
 using System.CommandLine;
 using System.Globalization;
 using System.IO;
 using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
@@ -68,6 +70,7 @@ internal static class PoolCommand
             Description = "Confirm 2 replicas without monitors on three hosts.",
         };
         create.Options.Add(lessSafety);
+        create.Options.Add(RepeatOptions.IfMissing);
         return create.Does(parsed =>
         {
             PoolCreateRequest request = new()
@@ -80,7 +83,8 @@ internal static class PoolCommand
                 DeviceClass = ParseClass(parsed.GetValue(deviceClass)),
                 AllowLessSafety = parsed.GetValue(lessSafety),
             };
-            return ClusterSession.Run(parsed, session => CreateAsync(session, request));
+            Creation creation = new(parsed.GetValue(RepeatOptions.IfMissing));
+            return ClusterSession.Run(parsed, session => CreateAsync(session, request, creation));
         });
     }
 
@@ -116,21 +120,42 @@ internal static class PoolCommand
                 $"--object-size {text}: must be a power of two from 64K to 4M");
     }
 
-    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, PoolCreateRequest request)
+    private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, PoolCreateRequest request,
+        Creation creation)
     {
-        ControlReply reply = await session.AskAsync(request.DeviceClass.Length > 0
-            ? new ControlRequest { PoolCreateOfClass = request } : new ControlRequest { PoolCreate = request },
-            $"pool '{request.Name}' was not made");
-        CommandOutput.Print(session.Json, json =>
+        PoolCreateResult made = new();
+        bool existed = await creation.RunAsync(ExistsAsync, async () =>
         {
-            json.WriteStartObject();
+            ControlRequest asked =
+                request.DeviceClass.Length > 0 ? new() { PoolCreateOfClass = request } : new() { PoolCreate = request };
+            made = (await session.AskAsync(asked, $"pool '{request.Name}' was not made")).PoolCreateResult;
+        });
+        CommandOutput.PrintObject(session.Json, json =>
+        {
             json.WriteString("name", request.Name);
-            json.WriteNumber("id", reply.PoolCreateResult.Id);
-            json.WriteNumber("pgs", reply.PoolCreateResult.PgCount);
-            json.WriteEndObject();
-        }, output => output.WriteLine(
-            $"pool '{request.Name}' made: {request.Replicas} replicas, {reply.PoolCreateResult.PgCount} PGs"));
+            json.WriteNumber("id", made.Id);
+            json.WriteNumber("pgs", made.PgCount);
+            creation.WriteOutcome(json, existed);
+        }, $"pool '{request.Name}' {(existed ? "exists" : "made")}: {request.Replicas} replicas, {made.PgCount} PGs");
         return ExitCode.Ok;
+
+        async ReactorTask<bool> ExistsAsync()
+        {
+            if (!(await session.MapAsync()).TryGetPool(request.Name, out PoolInfo? pool)) { return false; }
+            if (DifferenceOf(pool, request) is { } other) { throw Creation.Differs($"a pool {pool.Name}", other); }
+            made = new PoolCreateResult { Id = pool.Id.Value, PgCount = (uint)pool.PgCount };
+            return true;
+        }
+    }
+
+    /// <summary>A pool may have more PGs than it was made with.</summary>
+    private static string? DifferenceOf(PoolInfo pool, PoolCreateRequest wanted)
+    {
+        if (pool.Replicas != wanted.Replicas) { return $"{pool.Replicas} replicas"; }
+        if ((int)pool.FailureDomain != (int)wanted.FailureDomain) { return "another failure domain"; }
+        if (pool.DeviceClass != wanted.DeviceClass) { return "another class"; }
+        if (wanted.ObjectBytes != 0 && pool.ObjectBytes != wanted.ObjectBytes) { return "another object size"; }
+        return Math.Max(pool.PgCount, pool.WantedPgCount) < wanted.PgCount ? $"{pool.PgCount} PGs" : null;
     }
 
     private static async ReactorTask<ExitCode> ListAsync(ClusterSession session)

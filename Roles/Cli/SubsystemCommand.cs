@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Globalization;
+using System.Linq;
+using System.Text.Json;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Images;
@@ -104,6 +106,7 @@ internal static class SubsystemCommand
             HelpName = "POOL",
         };
         create.Options.Add(pool);
+        create.Options.Add(RepeatOptions.IfMissing);
         return create.Does(parsed =>
         {
             SubsystemCreateRequest request = new()
@@ -120,14 +123,15 @@ internal static class SubsystemCommand
                 else if (parsed.GetValue(noSecret)) { request.Hosts.Add(host); }
                 else if (!secured.Contains(host)) { secured.Add(host); }
             }
-            return ClusterSession.Run(parsed, session => CreateAsync(session, request, secured));
+            Creation creation = new(parsed.GetValue(RepeatOptions.IfMissing));
+            return ClusterSession.Run(parsed, session => CreateAsync(session, request, secured, creation));
         });
     }
 
     /// <param name="secured">Hosts that get secrets. The request lacks them, or gateways would believe them for a
     /// moment.</param>
     private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, SubsystemCreateRequest request,
-        List<string> secured)
+        List<string> secured, Creation creation)
     {
         if (request.Pool.Length > 0 && await session.Calls.TryAsync(new() { PoolParts = new() { Name = request.Pool } })
             is { Code: ErrorCode.UpgradeNeeded })
@@ -135,15 +139,19 @@ internal static class SubsystemCommand
             throw new OperatorException(ExitCode.Permission, "the leading monitor would ignore --pool: upgrade it")
             { Reason = ErrorCode.UpgradeNeeded };
         }
-        ControlReply reply = await session.AskAsync(new ControlRequest { SubsystemCreate = request },
-            "the subsystem was not made");
-        SubsystemResult made = reply.SubsystemResult;
+        SubsystemResult? made = null;
+        bool existed = await creation.RunAsync(
+            async () => (made = FindSame(await session.MapAsync(), request)) is not null,
+            async () => made = (await session.AskAsync(new() { SubsystemCreate = request },
+                "the subsystem was not made")).SubsystemResult);
         string word = ShellText.Quote(request.Subsystem);
-        List<string> lines = [$"subsystem '{request.Subsystem}' made: {made.Nqn}, serial number {made.Serial}"];
+        string outcome = existed ? "exists" : "made";
+        List<string> lines = [$"subsystem '{request.Subsystem}' {outcome}: {made!.Nqn}, serial number {made.Serial}"];
         List<HostAdmission> admitted = [];
         foreach (string host in secured)
         {
-            (_, HostAdmission one) = await HostAdmission.AllowAsync(session, request.Subsystem, host, isRenewed: true);
+            // A host keeps its secret, and one that an interrupted command has left out gets its own.
+            (_, HostAdmission one) = await HostAdmission.AllowAsync(session, request.Subsystem, host, !existed);
             admitted.Add(one);
             lines.AddRange(one.Lines());
         }
@@ -151,8 +159,32 @@ internal static class SubsystemCommand
         if (believesHosts) { lines.Add(HostAdmission.NeedsTrust); }
         lines.Add(believesHosts || secured.Count > 0 ? $"add volumes: 'fastblock subsystem add {word} POOL/IMAGE'"
             : $"no host may connect yet: 'fastblock subsystem allow {word} HOSTNQN'");
-        PrintResult(session, made, admitted, lines);
+        PrintResult(session, made, admitted, lines, json => creation.WriteOutcome(json, existed));
         return ExitCode.Ok;
+    }
+
+    /// <summary>Finds a subsystem as 'create' would make it. It may have gained volumes, and hosts with secrets.
+    /// </summary>
+    private static SubsystemResult? FindSame(ClusterMap map, SubsystemCreateRequest wanted)
+    {
+        if (Nqns.Resolve(map.Cluster!.Uuid, wanted.Subsystem) is not { } nqn
+            || !map.Fabrics.TryGetSubsystem(nqn, out SubsystemInfo? found))
+        {
+            return null;
+        }
+        string thing = $"a subsystem {wanted.Subsystem}";
+        HashSet<string> believed = [.. found.Hosts.Where(host => !found.TryGetSecured(host, out _))];
+        if (found.AnyHost != wanted.AnyHost || !believed.SetEquals(wanted.Hosts))
+        {
+            throw Creation.Differs(thing, "other hosts that need no secret");
+        }
+        if (wanted.Serial.Length > 0 && wanted.Serial != found.Serial)
+        {
+            throw Creation.Differs(thing, $"the serial number {found.Serial}");
+        }
+        bool isOfPool = map.TryGetPool(wanted.Pool, out PoolInfo? pool) && pool.Id == found.OwnerIn(map);
+        if (wanted.Pool.Length > 0 && !isOfPool) { throw Creation.Differs(thing, "another pool"); }
+        return new SubsystemResult { Nqn = found.Nqn, Serial = found.Serial };
     }
 
     private static ManualCommand CreateSet()
@@ -416,13 +448,14 @@ internal static class SubsystemCommand
         PrintResult(session, result, admitted: [], [.. lines]);
 
     private static void PrintResult(ClusterSession session, SubsystemResult result, List<HostAdmission> admitted,
-        List<string> lines) =>
+        List<string> lines, Action<Utf8JsonWriter>? fields = null) =>
         CommandOutput.Print(session.Json, json =>
         {
             json.WriteStartObject();
             json.WriteString("nqn", result.Nqn);
             json.WriteString("serial", result.Serial);
             if (result.Nsid > 0) { json.WriteNumber("nsid", result.Nsid); }
+            fields?.Invoke(json);
             if (admitted.Count > 0)
             {
                 json.WriteStartArray("hosts");

@@ -3,6 +3,7 @@ using System.CommandLine;
 using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;
@@ -40,7 +41,10 @@ internal static class AuthAddCommand
             "fastblock auth add bob --may admin --out - | ssh bob@host 'umask 77; cat > fastblock.key'");
         add.Arguments.Add(name);
         rights.AddTo(add);
-        foreach (Option option in (Option[])[time, file, line, known]) { add.Options.Add(option); }
+        foreach (Option option in (Option[])[time, file, line, known, RepeatOptions.IfMissing])
+        {
+            add.Options.Add(option);
+        }
         return add.Does(parsed =>
         {
             (ulong may, List<AuthGrantName> grants) = rights.Of(parsed);
@@ -49,6 +53,16 @@ internal static class AuthAddCommand
             request.Grants.AddRange(grants);
             KeyFile? old = parsed.GetValue(known) is { } path ? KeyReader.Read(path, out _) : null;
             string? to = parsed.GetValue(file);
+            if (parsed.GetValue(RepeatOptions.IfMissing))
+            {
+                if (old is not null || to == NewKey.Output)
+                {
+                    throw new OperatorException(ExitCode.Usage,
+                        "--if-missing knows a client by its key file, so it goes with neither --use nor --out -");
+                }
+                RepeatedClient repeated = new(request, to ?? $"{client}.key", parsed.GetValue(line));
+                return ClusterSession.Run(parsed, repeated.AddAsync);
+            }
             if (to is null && old?.Name == client && !parsed.GetValue(line))
             {
                 return ClusterSession.Run(parsed,
@@ -64,6 +78,14 @@ internal static class AuthAddCommand
         bool isLine, KeyFile? old)
     {
         NewKey key = await NewKey.MakeAsync(session, request.Name, path, isLine, old?.Secret);
+        await AnnounceAsync(session, request, key);
+        Print(session.Json, key, UseOf(request));
+        return ExitCode.Ok;
+    }
+
+    /// <summary>Tells the monitors of a client whose key file is written.</summary>
+    public static async ReactorTask AnnounceAsync(ClusterSession session, AuthAddRequest request, NewKey key)
+    {
         request.PublicKey = KeyBytes.Of(key.Public);
         try
         {
@@ -74,8 +96,6 @@ internal static class AuthAddCommand
             key.OnFailure(failure);
             throw;
         }
-        Print(session.Json, key, UseOf(request));
-        return ExitCode.Ok;
     }
 
     /// <summary>Makes the key in a file good again.</summary>

@@ -3,7 +3,9 @@ using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Cli.Snapshots;
@@ -37,6 +39,7 @@ internal static class GroupCommand
         };
         command.Arguments.Add(name);
         if (change is not GroupChange.Delete) { command.Arguments.Add(images); }
+        if (change is GroupChange.Create) { command.Options.Add(RepeatOptions.IfMissing); }
         return command.Does(parsed =>
         {
             ImageSpec group = SnapSession.ParseGroup(parsed.GetRequiredValue(name));
@@ -45,11 +48,24 @@ internal static class GroupCommand
             {
                 GroupChangeRequest request = new() { Pool = group.Pool, Name = group.Image, Change = change };
                 request.Images.AddRange(specs.Select(spec => session.ImageOf(spec, "--manage")));
-                _ = await session.Cluster.AskAsync(new() { GroupChange = request }, $"group '{group}' was not {verb}");
-                CommandOutput.PrintObject(session.Json, json => json.WriteString(verb, group.ToString()),
-                    $"group '{group}' {verb}");
+                Creation creation = new(change is GroupChange.Create && parsed.GetValue(RepeatOptions.IfMissing));
+                bool existed = await creation.RunAsync(() => ExistsAsync(session, request), async () => _ =
+                    await session.Cluster.AskAsync(new() { GroupChange = request }, $"group '{group}' was not {verb}"));
+                CommandOutput.PrintObject(session.Json, json =>
+                {
+                    json.WriteString(verb, group.ToString());
+                    creation.WriteOutcome(json, existed);
+                }, $"group '{group}' {(existed ? "exists" : verb)}");
             });
         });
+    }
+
+    private static async ReactorTask<bool> ExistsAsync(SnapSession session, GroupChangeRequest wanted)
+    {
+        IList<ImageGroupRecord> groups = await session.Cluster.Snapshots.RequireGroupsAsync(wanted.Pool);
+        if (groups.FirstOrDefault(one => one.Name == wanted.Name) is not { } group) { return false; }
+        if (group.Images.ToHashSet().SetEquals(wanted.Images)) { return true; }
+        throw Creation.Differs($"a group {wanted.Pool}/{wanted.Name}", "other images");
     }
 
     private static ManualCommand CreateList()
