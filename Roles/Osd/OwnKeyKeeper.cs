@@ -2,7 +2,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Access;
 using Google.Protobuf;

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
@@ -60,6 +61,15 @@ internal sealed class StandbyReports
             _ = await _repo.WriteAsync($"{Folder}/{name}", report);
             _files.Insert(0, (site, number, name));
         }
+        await DeleteAsync(old);
+    }
+
+    /// <summary>Deletes the reports that have a successor, for standbys that may not delete.</summary>
+    public ReactorTask PruneAsync() =>
+        DeleteAsync([.. _files.GroupBy(file => file.Site).SelectMany(ofSite => ofSite.Skip(1))]);
+
+    private async ReactorTask DeleteAsync(List<(ulong Site, ulong Number, string Name)> old)
+    {
         try
         {
             // The oldest first: a lock lets go of them in that order.

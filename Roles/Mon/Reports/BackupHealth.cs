@@ -70,11 +70,12 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
             Add(series.Role is SeriesRole.Standby ? HealthCode.MirrorLate : HealthCode.BackupLate, series,
                 $"{last}; {why}");
         }
-        else if (series is { TroubleOfRepo: false, TroubleKind: not JobKind.Verify })
+        else if (IsFailing(series)) { Add(HealthCode.BackupFailing, series, series.Trouble); }
+        // Only a backup renews what a primary knows of its standbys.
+        if (series.State.Standbys.Count > 0 && IsScheduled(series))
         {
-            Add(HealthCode.BackupFailing, series, series.Trouble);
+            Add(HealthCode.MirrorLate, series, StandbyText.DescribeLate(series));
         }
-        Add(HealthCode.MirrorLate, series, StandbyText.DescribeLate(series));
         if (series.Role is SeriesRole.Promoting && !series.Members.Any(member =>
             targets.FindImage(member.Image) is { } image && facts.ImageUsers.IsOwnerAlive(image, now.Nanos)))
         {
@@ -89,10 +90,21 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
         if (!_needed.Contains(series.Repo) && HasWork(series)) { _ = _needed.Add(series.Repo); }
     }
 
+    /// <summary>True for a failed job that will be repeated, unless the repository is reported for it.</summary>
+    private bool IsFailing(SeriesRecord series)
+    {
+        if (series.Trouble.Length == 0 || series.TroubleKind is JobKind.Verify) { return false; }
+        // The repository counts as working once it has served another series.
+        if (series.TroubleOfRepo && facts.JobPauses.FailureOf(series.Repo) is not null) { return false; }
+        return series.TroubleKind is not JobKind.Backup || HasWork(series);
+    }
+
+    private bool IsScheduled(SeriesRecord series) =>
+        targets.RulesOf(series) is not null && targets.WhyIdle(series) is null;
+
     private bool HasWork(SeriesRecord series) => series.Role is SeriesRole.Standby or SeriesRole.Demoting
         || series.Waiting.Count + series.Removals.Count > 0 || series.State.Verifying is not null
-        || targets.IsUnchecked(series)
-        || (targets.RulesOf(series) is not null && targets.WhyIdle(series) is null);
+        || targets.IsUnchecked(series) || IsScheduled(series);
 
     private void Check(ImageInfo standby)
     {

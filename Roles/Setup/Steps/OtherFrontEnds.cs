@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.IO;
 using System.Linq;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Transport;

@@ -197,7 +197,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         LineageView sites = await LineageView.ReadAsync(repo.Repo, folder.Name.Lineage, uint.MaxValue);
         (state.Split, state.HighestEra) = (sites.DescribeRivalOf(folder.Name, catalog.BeganMs), sites.HighestEra);
         state.Standbys.AddRange(sites.Markers.Sites.Where(site => site.Cluster != catalog.Cluster)
-            .Select(site => _standbys.Describe(site, job.State.Standbys, catalog.BeganMs)));
+            .Select(site => _standbys.Describe(site, job.State, catalog.BeganMs, state.BackupMs)));
         if (job.Series.Role != SeriesRole.Demoting) { return; }
         (catalog.Heir, state.Heir) = (job.Series.Mirror!.Heir, job.Series.Mirror.Heir);
         state.Facts = 0;

@@ -26,23 +26,27 @@ internal sealed class KnownStandbys
             if (!UuidBytes.TryRead(site.Cluster, out Guid cluster) || cluster == self) { continue; }
             if (await reports.ReadAsync(cluster) is { } report) { known._reports.Add((site, report)); }
         }
+        await reports.PruneAsync();
         return known;
     }
 
     /// <summary>Returns a standby as the monitors keep it.</summary>
-    /// <param name="before">The monitors' list. It stands in for a report that was just being replaced.</param>
+    /// <param name="before">The monitors' state. It stands in for a report that was just being replaced.</param>
     /// <param name="beganMillis">Start of the primary's folder, before which nobody could follow it.</param>
-    public SiteName Describe(SiteName site, IEnumerable<SiteName> before, long beganMillis)
+    /// <param name="takenMillis">Time of the new backup.</param>
+    public SiteName Describe(SiteName site, SeriesState before, long beganMillis, long takenMillis)
     {
         SiteName described = new() { Cluster = site.Cluster, Name = site.Name };
         if (_reports.Find(one => one.Site.Cluster == site.Cluster).Report is { } report)
         {
             described.AppliedMs = report.AppliedMs;
-            described.SinceMs = Math.Max(report.SinceMs, beganMillis);
+            // One that had the newest backup has missed none, however long the primary has paused since.
+            bool wasCurrent = report.AppliedMs > 0 && report.AppliedMs >= before.BackupMs;
+            described.SinceMs = wasCurrent ? takenMillis : Math.Max(report.SinceMs, beganMillis);
             described.Trouble = report.Trouble;
             return described;
         }
-        SiteName? old = before.FirstOrDefault(one => one.Cluster == site.Cluster);
+        SiteName? old = before.Standbys.FirstOrDefault(one => one.Cluster == site.Cluster);
         return old is null ? described : new SiteName(old) { Name = site.Name };
     }
 }

@@ -145,6 +145,21 @@ public sealed class ImportExportTests(BackupRig rig) : IClassFixture<BackupRig>
         rig.Same("vol/used", "used");
     }
 
+    /// <summary>Whoever holds a device may write it through another one, or through its file.</summary>
+    [Needs("losetup")]
+    public void A_read_only_device_that_is_in_use_is_not_imported()
+    {
+        rig.MakeDisk("frozen", Mib, (0, 4096));
+        Shell.RunOrSkip("losetup", "--find", "--read-only", rig.PathOf("frozen"));
+        string loop = rig.Try("losetup -nO NAME -j frozen").Ok().Output.Trim();
+        try
+        {
+            using OpenFile claim = OpenFile.At(loop, Libc.O_RDONLY | Libc.O_EXCL);
+            rig.Try($"fastblock image import {loop} vol/frozen").Refused(5, "is mounted or in use");
+        }
+        finally { rig.Run($"losetup -d {loop}"); }
+    }
+
     [Needs("qemu-img")]
     public void Bad_input_leaves_nothing_that_looks_complete()
     {

@@ -281,10 +281,12 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
             string answer = $"HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
             stream.Write(Encoding.ASCII.GetBytes(answer));
         });
-        rig.Try($"""
+        CommandResult refused = rig.Try($"""
             printf 'AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b' > s3.env; unset no_proxy NO_PROXY
             https_proxy=http://u:p@{proxy.Address} fastblock repo add far s3://b --endpoint s3.test --credentials s3.env
-            """).Refused(1, $"s3.test (through the proxy {proxy.Address}) is not reached");
+            """);
+        refused.Refused(1, $"s3.test (through the proxy {proxy.Address}) is not reached");
+        Assert.DoesNotContain("u:p", refused.Error, StringComparison.Ordinal);
         Assert.Contains(requests, head => head.StartsWith("CONNECT s3.test:443 ", StringComparison.Ordinal)
             && head.Contains("Basic dTpw", StringComparison.Ordinal));
     }

@@ -28,6 +28,10 @@ public sealed class EvidenceStoryTests
         SitesStory.Tell("deadstandby", world => new DeadStandby(world));
 
     [Fact]
+    public void A_pause_of_the_primary_is_not_blamed_on_the_standby() =>
+        SitesStory.Tell("pausedprimary", world => new PausedPrimary(world));
+
+    [Fact]
     public void The_primary_replaces_a_pack_that_its_standby_cannot_read() =>
         SitesStory.Tell("rottenpack", world => new RottenPacks(world));
 
@@ -84,6 +88,21 @@ public sealed class EvidenceStoryTests
             Assert.Contains("has the state of", StandbyText.DescribeLate(Primary), StringComparison.Ordinal);
             Sites[1].Workers.ForEach(worker => worker.Start());
             Until("the warning to end", () => StandbyText.DescribeLate(Primary) is [_, ..] late ? late : null);
+        }
+    }
+
+    private sealed class PausedPrimary(SimWorld world) : Story(world)
+    {
+        public override void Run()
+        {
+            Build();
+            Until("a report", () => Primary.State.Standbys is [{ AppliedMs: > 0 }] ? null : "there is none");
+            Sites[0].Workers.ForEach(worker => worker.Host.Kill());
+            World.RunFor(8 * Rules.EveryMs * Units.NanosPerMilli);
+            long last = Primary.State.BackupMs;
+            Sites[0].Workers.ForEach(worker => worker.Start());
+            Await("a backup", () => Primary.State.BackupMs > last, 120 * Units.NanosPerSecond);
+            Assert.Empty(StandbyText.DescribeLate(Primary));
         }
     }
 

@@ -43,6 +43,12 @@ internal sealed class S3Exception(StoreFault fault, string text, int attempts = 
         {
             return new(StoreFault.Unavailable, $"{host} does not answer. Check the server and the network", Many);
         }
+        if (error is HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } tunnel)
+        {
+            // The framework's message quotes the proxy's address with its password.
+            return new(StoreFault.Unavailable, $"{host} is not reached. {ProxyAdvice}", Few)
+            { Detail = tunnel.StatusCode is { } status ? $"HTTP {(int)status}" : "" };
+        }
         Exception cause = error.GetBaseException();
         (string text, int attempts) = (error as HttpRequestException)?.HttpRequestError switch
         {
@@ -52,7 +58,6 @@ internal sealed class S3Exception(StoreFault fault, string text, int attempts = 
                 ($"{host} accepts no connection. Check the endpoint, the server and the firewall", Few),
             HttpRequestError.SecureConnectionError when cause is not (IOException or SocketException) =>
                 (OfHandshake(cause.Message, host), 1),
-            HttpRequestError.ProxyTunnelError => ($"{host} is not reached. {ProxyAdvice}", Few),
             HttpRequestError.InvalidResponse => ($"{host} does not speak HTTP. Check the endpoint", Few),
             null when error is not IOException => ("the request has failed on this host", 1),
             _ => ($"the connection to {host} breaks. Check the server and the network", Many),

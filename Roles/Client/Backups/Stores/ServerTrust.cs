@@ -37,6 +37,7 @@ internal sealed class ServerTrust
         if (_given.Count == 0) { return options; }
         policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         policy.CustomTrustStore.AddRange(_given);
+        options.AllowTlsResume = false; // every connection shows its chain to the callback
         options.RemoteCertificateValidationCallback = (_, _, chain, errors) => Accept(chain, errors);
         return options;
     }

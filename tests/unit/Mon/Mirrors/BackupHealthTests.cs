@@ -54,6 +54,17 @@ public sealed class BackupHealthTests : MirrorFixture
         Assert.Empty(Details("BACKUP_FAILING"));
     }
 
+    [Fact]
+    public void A_volume_stays_failing_when_the_repository_serves_another()
+    {
+        Ok(Plan());
+        Fail(Next(), ofRepo: true);
+        Assert.Empty(Details("BACKUP_FAILING"));
+        Mon.Facts.JobPauses.NoteRepoWorks(Assert.Single(Mon.Store.Backups.Repos.Keys));
+        Assert.Empty(Details("REPO_FAILING"));
+        Assert.EndsWith("is full", Details("BACKUP_FAILING"), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(3, 9, "")]
     [InlineData(4, 9, "lyon has the state of")]
