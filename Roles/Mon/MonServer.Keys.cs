@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
@@ -193,7 +194,13 @@ internal sealed partial class MonServer
     /// not said yet that it knows keys, the authority follows when all have.</summary>
     private ClusterInfo WithAuthority(MonChanges changes, ClusterInfo cluster)
     {
-        if (_identity.Founding is { } founding) { return Authority.Found(changes, cluster, founding); }
+        if (_identity.Founding is { } founding)
+        {
+            // A cluster that requires keys never has a monitor without one, not even until the first tick.
+            PublicKey own = _keys?.Own?.Key.Public ?? default;
+            List<MonInfo> mons = [.. cluster.Mons.Select(mon => mon.Id == Id ? mon with { Key = own } : mon)];
+            return Authority.Found(changes, cluster with { Mons = mons }, founding);
+        }
         if (_options.Secrets is not { } secrets) { return cluster; }
         if (OpenSslLibrary.WhyMissing is { } missing)
         {

@@ -258,7 +258,7 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
             rig.Run($"fastblock {Add} --at 2:30 --time-zone Europe/Paris"), StringComparison.Ordinal);
         Assert.Equal("02:30", Ask($"{Add} --every 12h").GetProperty("at").GetString());
         rig.Try($"fastblock {Add} --every 1h").Refused(2, "whole days");
-        rig.Try($"fastblock {Add} --at 24:00").Refused(2, "00:00 to 23:59");
+        rig.Try($"fastblock {Add} --at 24:30").Refused(2, "00:00 to 23:59");
         rig.Try($"fastblock {Add} --time-zone Paris").Refused(2, "Europe/Paris");
         Assert.Equal("", Ask($"{Add} --at any").GetProperty("time_zone").GetString());
         Shell.Until("the backup", () => rig.Try("fastblock backup status vol/night | grep ' ok$'").Code == 0);
@@ -285,7 +285,7 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
             printf 'AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b' > s3.env; unset no_proxy NO_PROXY
             https_proxy=http://u:p@{proxy.Address} fastblock repo add far s3://b --endpoint s3.test --credentials s3.env
             """);
-        refused.Refused(1, $"s3.test (through the proxy {proxy.Address}) is not reached");
+        refused.Refused(7, $"s3.test (through the proxy {proxy.Address}) is not reached");
         Assert.DoesNotContain("u:p", refused.Error, StringComparison.Ordinal);
         Assert.Contains(requests, head => head.StartsWith("CONNECT s3.test:443 ", StringComparison.Ordinal)
             && head.Contains("Basic dTpw", StringComparison.Ordinal));

@@ -33,13 +33,15 @@ public sealed class OldFrontEndTests
         {
             _ = host.Cli("image", "create", Regex.Match(line, "vol/.").Value, "--size", "1M").Ok();
             servers.Add(Shell.Start(enter[0], [.. enter[1..], TestPackages.Released(Levels.PreviousRelease),
-                .. line.Split(' '), "--config", host.Files.Config]));
+                .. line.Split(' '), "--config", host.Files.Config, "--metrics", $"127.0.0.1:{9900 + servers.Count}"]));
         }
+        // The gateways of one host share a row.
         Shell.Until("the front ends to report", () =>
-            Regex.Count(host.Cli("versions").Output, Regex.Escape(Levels.PreviousRelease)) >= lines.Length);
+            Regex.Count(host.Cli("versions").Output, Regex.Escape(Levels.PreviousRelease)) >= 2);
 
         CommandResult restart = host.Do("restart").Ok();
         string told = restart.Output + restart.Error;
+        Assert.All(servers, one => Assert.Equal("", one.HasExited ? one.StandardError.ReadToEnd() : ""));
         Assert.Equal([true, true, false, true], servers.Select(one => told.Contains($"(pid {one.Id})")));
         Assert.All(["vol/a would get another NQN", "hosts of vol/b have no secret", "auto or off"],
             remedy => Assert.Contains(remedy, told));

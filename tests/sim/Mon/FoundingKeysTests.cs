@@ -38,6 +38,16 @@ public sealed class FoundingKeysTests
     }
 
     [Fact]
+    public void The_first_map_has_the_key_of_its_monitor()
+    {
+        using MonWorld world = new(1, mons: 1) { HasKeys = true };
+        _ = MakeWithKeys(world, replacesLostOnes: false);
+        world.Mons[0].Start();
+        world.Require(() => world.Mons[0].Server?.Store.Map.Cluster is not null, "the cluster");
+        Assert.False(Assert.Single(world.Mons[0].Server!.Store.Map.Cluster!.Mons).Key.IsNone);
+    }
+
+    [Fact]
     public void A_monitor_that_replaces_lost_ones_is_not_green_and_takes_no_change()
     {
         using MonWorld world = new(1, mons: 1) { HasKeys = true };
