@@ -25,8 +25,9 @@ internal sealed record HostAdmission(HostSecretRecord Secrets, IReadOnlyList<str
     /// repeated.</summary>
     /// <param name="subsystem">Its short name, or its NQN.</param>
     /// <param name="isRenewed">True to make a secret even for a host that may connect already.</param>
+    /// <param name="isExpected">True if a host that may connect without a secret is to get one.</param>
     public static async ReactorTask<(SubsystemResult Result, HostAdmission Host)> AllowAsync(ClusterSession session,
-        string subsystem, string host, bool isRenewed)
+        string subsystem, string host, bool isRenewed = false, bool isExpected = false)
     {
         ClusterMap map = await session.MapAsync();
         SubsystemInfo? known = Find(map, subsystem);
@@ -37,7 +38,7 @@ internal sealed record HostAdmission(HostSecretRecord Secrets, IReadOnlyList<str
                 new ControlRequest { HostSecrets = new() { Subsystem = subsystem } }, "nothing was changed");
             secrets = listed.HostSecretsResult.Hosts.FirstOrDefault(one => one.Host == host) ?? secrets;
         }
-        else if (known?.Admits(host) is true && !isRenewed)
+        else if (known?.Admits(host) is true && !isRenewed && !isExpected)
         {
             // A secret that nobody expects would lock the host out at its next reconnect.
             throw new OperatorException(ExitCode.WrongState, $"host {host} is allowed without a secret: --no-secret "

@@ -151,7 +151,8 @@ internal static class SubsystemCommand
         foreach (string host in secured)
         {
             // A host keeps its secret, and one that an interrupted command has left out gets its own.
-            (_, HostAdmission one) = await HostAdmission.AllowAsync(session, request.Subsystem, host, !existed);
+            (_, HostAdmission one) =
+                await HostAdmission.AllowAsync(session, request.Subsystem, host, isExpected: true);
             admitted.Add(one);
             lines.AddRange(one.Lines());
         }

@@ -16,6 +16,8 @@ public sealed class IfMissingTests(BackupRig rig) : IClassFixture<BackupRig>
     [InlineData("group create vol/g vol/demo", "group create vol/g", "other images")]
     [InlineData($"subsystem create s --allow {Host}", "subsystem create s --allow any", "other hosts")]
     [InlineData($"subsystem create t --allow {Host} --no-secret", $"subsystem create t --allow {Host}", "other hosts")]
+    [InlineData($"subsystem create u --allow any --allow {Host}", "subsystem create u", "other hosts")]
+    [InlineData("auth add d --read vol --for 30d", "auth add d --read vol --for 1h", "another lifetime")]
     [InlineData("auth add a --read vol --write vol/demo", "auth add a --read vol", "other rights")]
     [InlineData("auth add b --may see-status", "auth add b --may see-status --out other.key", "not in other.key")]
     public void The_same_command_succeeds_and_another_is_refused(string command, string other, string difference)

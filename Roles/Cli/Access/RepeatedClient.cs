@@ -27,7 +27,7 @@ internal sealed class RepeatedClient(AuthAddRequest request, string path, bool i
                 + $"{request.Name}: remove the file, or bring its key back with --use");
         }
         if (known is null) { await MakeAsync(session); }
-        else { RequireSame(known); }
+        else { RequireSame(known, (await session.LayoutAsync()).Cluster!); }
         CommandOutput.PrintObject(session.Json, json =>
         {
             json.WriteString("name", request.Name);
@@ -44,7 +44,7 @@ internal sealed class RepeatedClient(AuthAddRequest request, string path, bool i
         await AuthAddCommand.AnnounceAsync(session, request, key);
     }
 
-    private void RequireSame(AuthClient known)
+    private void RequireSame(AuthClient known, ClusterInfo cluster)
     {
         string thing = $"a client {request.Name}";
         if (!File.Exists(path) || !known.Keys.Contains(KeyBytes.Of(ReadKey())))
@@ -55,8 +55,12 @@ internal sealed class RepeatedClient(AuthAddRequest request, string path, bool i
         {
             throw Creation.Differs(thing, "other rights: see 'fastblock auth ls'");
         }
-        bool ends = known.EndsMs != 0, shouldEnd = request.ForMs != 0;
-        if (ends != shouldEnd) { throw Creation.Differs(thing, "another end"); }
+        long lifeMillis = known.EndsMs == 0 ? 0 : known.EndsMs - known.CreatedMs;
+        if (lifeMillis != request.ForMs) { throw Creation.Differs(thing, "another lifetime"); }
+        if (KeyReader.Read(path, out _).Authority != cluster.Authority)
+        {
+            throw Creation.Differs(thing, $"other monitors than {path} knows: run 'fastblock auth refresh'");
+        }
     }
 
     private PublicKey ReadKey() => new SigningKey(KeyReader.Read(path, out _).Secret).Public;

@@ -31,9 +31,14 @@ internal sealed class Lateness(MonFacts facts, SeriesTargets targets)
         if (series is not { Role: SeriesRole.Primary, State.Backups: > 0 }) { return null; }
         long every = targets.RulesOf(series)?.VerifyMs ?? facts.Options.Backups.VerifyMillis;
         long periods = every == 0 ? 0 : (now.WallMillis - series.State.VerifiedMs) / every;
-        bool fails = series is { TroubleKind: JobKind.Verify, TroubleOfRepo: false };
+        bool fails = series.TroubleKind is JobKind.Verify && HasOwnTrouble(series);
         return (fails || periods >= 2) && targets.WhyIdle(series) is null ? ReasonOf(series, now.Nanos) : null;
     }
+
+    /// <summary>True if the last job has failed, unless the repository is reported for it. That counts as working
+    /// once any other job has succeeded.</summary>
+    public bool HasOwnTrouble(SeriesRecord series) =>
+        series.Trouble.Length > 0 && (!series.TroubleOfRepo || facts.JobPauses.FailureOf(series.Repo) is null);
 
     /// <returns>The reason why no job of the repository succeeds; null if none is known.</returns>
     public string? TroubleOf(RepoRecord repo) => facts.JobPauses.FailureOf(repo.Id)?.Series.Trouble;

@@ -90,12 +90,10 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
         if (!_needed.Contains(series.Repo) && HasWork(series)) { _ = _needed.Add(series.Repo); }
     }
 
-    /// <summary>True for a failed job that will be repeated, unless the repository is reported for it.</summary>
+    /// <summary>True for a failed job that will be repeated. Verifications have their own code.</summary>
     private bool IsFailing(SeriesRecord series)
     {
-        if (series.Trouble.Length == 0 || series.TroubleKind is JobKind.Verify) { return false; }
-        // The repository counts as working once it has served another series.
-        if (series.TroubleOfRepo && facts.JobPauses.FailureOf(series.Repo) is not null) { return false; }
+        if (!_lateness.HasOwnTrouble(series) || series.TroubleKind is JobKind.Verify) { return false; }
         return series.TroubleKind is not JobKind.Backup || HasWork(series);
     }
 

@@ -69,6 +69,18 @@ public sealed class JobOrderTests : SeriesFixture
     }
 
     [Fact]
+    public void A_verification_that_the_store_fails_stays_in_health_when_another_job_succeeds()
+    {
+        Ok(Plan());
+        Back(Next(), state => state.Backups = 1);
+        Ok(Change(SeriesChange.Verify));
+        Fail(Next(JobKind.Verify), ofRepo: true);
+        Mon.Facts.JobPauses.NoteRepoWorks(Assert.Single(Mon.Store.Backups.Repos.Keys));
+        string health = Ok(Mon.Do(new() { Health = new() })).HealthResult.ToString();
+        Assert.Contains("BACKUP_UNVERIFIED", health, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_failed_verification_is_repeated_although_the_plan_wants_no_more()
     {
         Ok(Plan(rules: new(Rules()) { VerifyMs = Day }));
