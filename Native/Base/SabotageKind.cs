@@ -1070,6 +1070,12 @@ internal enum SabotageKind
     /// <summary>An OSD writes to a disk that it has taken before the former machine has noticed that.</summary>
     DiskTakenAtOnce,
 
+    /// <summary>An OSD takes a disk that the former machine has not released.</summary>
+    DiskInUseTaken,
+
+    /// <summary>An OSD trusts its mark on a disk although another machine has tried for it since.</summary>
+    DiskContenderIgnored,
+
     /// <summary>A primary goes on building on a pack that a standby cannot read.</summary>
     StandbyFindingIgnored,
 

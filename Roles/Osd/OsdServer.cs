@@ -37,6 +37,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
     private IReadOnlyList<ShardContext> _seats;
     private OsdShard? _opening;
     private OsdHeartbeat? _heartbeat;
+    private DeviceLabel? _claimed;
     private MonClient? _mons;
     private GateReporter? _gates;
     private OwnKeyKeeper? _ownKey;
@@ -130,6 +131,8 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         if (_options.Claim is { } claim)
         {
             await claim.TakeAsync(Reactor, _seats[0].Device, label, AskForRecordAsync);
+            _claimed = label;
+            if (claim.IsForced) { return null; } // an override that ran the OSD could stay in its unit for good
             EndWhenOvertakenAsync(claim, label).Forget();
         }
         if (growsLater)
@@ -354,6 +357,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         {
             _ = await ReactorCall.RunAsync(Reactor, shard.Reactor, () => StopShardAsync(shard));
         }
+        if (_claimed is not null) { await _options.Claim!.ReleaseAsync(_seats[0].Device, _claimed); }
     }
 
     /// <summary>Frees the shards' memory; after the reactors have ended.</summary>

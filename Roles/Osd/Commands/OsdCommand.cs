@@ -20,6 +20,7 @@ using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Roles.Shared.Metrics;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Device;
+using Fastblock.Storage.Label;
 using Fastblock.Storage.Spdk;
 
 namespace Fastblock.Roles.Osd.Commands;
@@ -89,8 +90,8 @@ internal static class OsdCommand
 
     private static readonly Option<bool> TakeDiskOption = new("--take-disk")
     {
-        Description = "Start on a disk that another machine has used last, also without monitors. Give it once, and "
-            + "only if that machine cannot run the OSD.",
+        Description = "Mark a disk that another machine has not released as this machine's, and exit. That machine "
+            + "must be powered off, or no longer see the disk.",
     };
 
     private static readonly Option<bool> GrowOption = new("--grow")
@@ -126,7 +127,6 @@ internal static class OsdCommand
         // The process stays, so a restart needs nothing of the program that has started the OSD.
         List<string> arguments = OwnProgram.ReadArguments();
         Remove(arguments, NewMonitorsOption);
-        Remove(arguments, TakeDiskOption);
         Remove(arguments, GrowOption);
         ServiceManager.SetWatchdog(isOn: false);
         OwnProgram.CloseFilesAtStart();
@@ -159,7 +159,8 @@ internal static class OsdCommand
             ?? (parsed.GetValue(CoreMaskOption) is string text ? CoreMask.Parse(text) : osd.CoreMask);
         CoreMask.Require(mask);
         string folder = parsed.GetValue(SharedOption) ?? osd.SharedDir;
-        bool shouldMove = hosted is null && folder.Length > 0 && !parsed.GetValue(AloneOption);
+        bool onlyTakesDisk = parsed.GetValue(TakeDiskOption);
+        bool shouldMove = hosted is null && folder.Length > 0 && !parsed.GetValue(AloneOption) && !onlyTakesDisk;
         if (shouldMove && !parsed.GetValue(FallbackOption)
             && OsdSharedCommand.TryRun(parsed, config, folder, mask, device) is { } end)
         {
@@ -202,9 +203,14 @@ internal static class OsdCommand
         });
         if (opened.IsBlockDevice)
         {
-            string? host = parsed.GetValue(HostOption) ?? JoinedHostOf(config);
-            DiskClaim claim = new(HostName.Full, host, parsed.GetValue(TakeDiskOption));
+            string? joinedAs = JoinedHostOf(config);
+            MachineMark own = new(HostName.Full, joinedAs ?? "");
+            DiskClaim claim = new(own, parsed.GetValue(HostOption) ?? joinedAs, onlyTakesDisk);
             options = options with { IsOnBlockDevice = true, Claim = claim };
+        }
+        else if (onlyTakesDisk)
+        {
+            throw new OperatorException(ExitCode.Usage, $"--take-disk: {device} is no block device, and has no mark");
         }
         OsdMkfs.Registered? format = opened.IsMemory
             ? Register(parsed, opened, parsed.GetValue(HostOption) ?? HostName.Full) : null;
@@ -283,6 +289,14 @@ internal static class OsdCommand
             Settings = reload,
             SharesThreads = hosted is not null,
         };
+        if (options.Claim is { IsForced: true })
+        {
+            return process.Run(() => StartAsync(process, server, device, format: null), () =>
+            {
+                log.Info($"this machine has taken the disk of osd.{server.Identity!.Id.Value}: start its OSD now");
+                process.RequestEnd();
+            }, server.StopAsync);
+        }
         server.ProcessRequests = request => Answer(request, log, process, reload);
         GrowRestart restart = new(() => WhyNoRestart(parsed));
         server.GrowRequests = (reactor, request) =>

@@ -51,11 +51,21 @@ public sealed class SharedDiskTests
         _ = Shell.Run("losetup", "--set-capacity", disk.Path).Ok();
         host.Cli("osd", "--device", disk.Path).Refused(5, "osd.0 on other");
 
-        // An operator who cannot reach the monitors is wrong about the other machine.
-        using Process forced = Shell.Start(enter[0], [.. enter[1..], Binary.Path, "osd", "--device", disk.Path,
-            "--take-disk", "--mon", $"{host.Address}:7399", "--public-address", $"{host.Address}:0"]);
+        // The other machine freezes, and would write when it wakes.
+        _ = Shell.Run("kill", "-STOP", $"{moved.Id}").Ok();
+        AwaitOsd(host, "down");
+        _ = host.Cli("osd", "move", "0", "--host", "h1").Ok();
+        host.Cli("osd", "--device", disk.Path).Refused(5, "has not stopped cleanly there");
+
+        // An operator is wrong about it: it has not been powered off.
+        _ = host.Cli("osd", "--take-disk", "--device", disk.Path).Ok();
+        _ = Shell.Run("kill", "-CONT", $"{moved.Id}").Ok();
         Shell.Until("the former machine to give the disk up", () => moved.HasExited);
         Assert.Contains("That machine has just taken it", moved.StandardError.ReadToEnd());
+        AwaitOsd(host, "down");
+        using Process back = Shell.Start(enter[0], [.. enter[1..], Binary.Path, "osd", "--device", disk.Path,
+            "--config", config, "--host", "h1", "--public-address", $"{host.Address}:0"]);
+        AwaitOsd(host, "up");
     }
 
     private static string LabelOf(LoopDisk disk) => Shell.Run("sh", "-c",
