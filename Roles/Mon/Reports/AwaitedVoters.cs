@@ -47,18 +47,25 @@ internal static class AwaitedVoters
         List<PgMember> voters = [.. pg.Voters.Union(outgoing)];
         List<PgMember> present = voters.FindAll(Votes);
         if (!present.Exists(voter => facts.StatOf(pg, voter)!.InDoubt)) { return []; }
-        // The target may be in force, under a leader that did not live to report it. The running replicas go by their
-        // own logs, so that matters only if one of them has a newer configuration.
-        ulong reported = pg.Reported?.Index ?? 0;
-        bool mayHaveMoved = !pg.IsSettled
-            && pg.Holders.Any(member => facts.IsUp(member) && facts.StatOf(pg, member)?.ConfigIndex > reported);
-        bool hasTarget = !mayHaveMoved || IsMajority(pg.Members, Votes);
+        bool hasTarget = !MayHaveMoved(facts, pg) || IsMajority(pg.Members, Votes);
         bool hasMajority = IsMajority(pg.Voters, Votes) && (outgoing.Count == 0 || IsMajority(outgoing, Votes));
         bool mayGetPermit = voters.Count == 2 && pg.MayGoAlone(present[0]);
         if (!hasTarget || !(hasMajority || mayGetPermit)) { return []; }
         return voters.FindAll(voter => !facts.IsUp(voter) && !facts.IsGivenUp(pg, voter));
 
         bool Votes(PgMember member) => facts.IsUp(member) && facts.StatOf(pg, member) is { } stat && votes(stat);
+    }
+
+    /// <summary>True if the target may be in force, under a leader that did not live to report it.</summary>
+    private static bool MayHaveMoved(MonFacts facts, PgInfo pg)
+    {
+        if (pg.IsSettled) { return false; }
+        ulong reported = pg.Reported!.Index;
+        bool isNewerSeen =
+            pg.Holders.Any(member => facts.IsUp(member) && facts.StatOf(pg, member)?.ConfigIndex > reported);
+        // The newer configuration may have been in the doubtful batch. Then only the new members know of it.
+        bool isLearnerAway = pg.Reported.Learners.Any(learner => !facts.IsUp(learner) && !facts.IsGivenUp(pg, learner));
+        return isNewerSeen || isLearnerAway;
     }
 
     private static bool IsCompleteCandidate(PgStat stat) => stat is { Whole: true, Role: PgRole.Candidate };
