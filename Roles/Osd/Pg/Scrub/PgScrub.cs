@@ -133,8 +133,10 @@ internal sealed class PgScrub(PgShard shard, PgReplica pg)
         PgKeys.Scrub(id, key);
         Span<byte> value = stackalloc byte[StoredBytes];
         value.Clear();
-        value[0] = (byte)((IsUnderWay ? UnderWayFlag : 0) | (Position is null ? 0 : PositionFlag)
-            | (IsCheckingOldBlocks ? CheckingOldBlocksFlag : 0) | (HasCheckedOldBlocks ? CheckedOldBlocksFlag : 0));
+        if (IsUnderWay) { value[0] |= UnderWayFlag; }
+        if (Position is not null) { value[0] |= PositionFlag; }
+        if (IsCheckingOldBlocks) { value[0] |= CheckingOldBlocksFlag; }
+        if (HasCheckedOldBlocks) { value[0] |= CheckedOldBlocksFlag; }
         BinaryPrimitives.WriteUInt32LittleEndian(value[4..], Position?.Index ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[8..], Position?.Image.Value ?? 0);
         BinaryPrimitives.WriteUInt64LittleEndian(value[16..], Objects);
