@@ -34,9 +34,7 @@ internal sealed record HostAdmission(HostSecretRecord Secrets, IReadOnlyList<str
         HostSecretRecord secrets = new() { Host = host };
         if (known?.TryGetSecured(host, out _) is true)
         {
-            ControlReply listed = await session.AskAsync(
-                new ControlRequest { HostSecrets = new() { Subsystem = subsystem } }, "nothing was changed");
-            secrets = listed.HostSecretsResult.Hosts.FirstOrDefault(one => one.Host == host) ?? secrets;
+            secrets = await ReadSecretsAsync(session, subsystem, host) ?? secrets;
         }
         else if (known?.Admits(host) is true && !isRenewed && !isExpected)
         {
@@ -52,9 +50,18 @@ internal sealed record HostAdmission(HostSecretRecord Secrets, IReadOnlyList<str
             {
                 Subsystem = subsystem,
                 Host = new HostSecretRecord { Host = host, Secret = secrets.Secret },
+                IfNone = !isRenewed,
             };
         }
-        ControlReply reply = await session.AskAsync(request, $"host {host} was not let in");
+        ControlReply reply = await session.Calls.TryAsync(request);
+        if (reply.Status is ControlStatus.StatusExists && await ReadSecretsAsync(session, subsystem, host) is { } first)
+        {
+            // Another command has come first. Both print its secret.
+            secrets = first;
+            reply = await session.Calls.TryAsync(
+                new ControlRequest { SubsystemHost = new() { Subsystem = subsystem, Host = host } });
+        }
+        ClusterSession.Require(reply, $"host {host} was not let in");
         SubsystemResult result = reply.SubsystemResult;
         return (result, new HostAdmission(secrets, CommandsOf(map.Fabrics.Gateways, result.Nqn, secrets)));
     }
@@ -101,6 +108,14 @@ internal sealed record HostAdmission(HostSecretRecord Secrets, IReadOnlyList<str
         foreach (string command in Commands) { json.WriteStringValue(command); }
         json.WriteEndArray();
         json.WriteEndObject();
+    }
+
+    private static async ReactorTask<HostSecretRecord?> ReadSecretsAsync(ClusterSession session, string subsystem,
+        string host)
+    {
+        ControlReply listed = await session.AskAsync(
+            new ControlRequest { HostSecrets = new() { Subsystem = subsystem } }, "nothing was changed");
+        return listed.HostSecretsResult.Hosts.FirstOrDefault(one => one.Host == host);
     }
 
     /// <returns>Null if the key sees no such subsystem. The monitors then word the refusal.</returns>

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using System.Net;
 using System.Text.RegularExpressions;
 using Fastblock.Roles.Shared.HostKeys;
@@ -74,6 +75,8 @@ public sealed class NvmfSecretTests
         cluster.Cli("subsystem", "allow", "db", Host.Nqn, "--no-secret").Refused(5, "subsystem deny db");
         cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn, "--no-secret").Ok();
         cluster.Cli("subsystem", "allow", "db", TlsHost.Nqn).Refused(5, "--new-secret");
+        Assert.Single(Enumerable.Range(0, 4).AsParallel().WithDegreeOfParallelism(4)
+            .Select(_ => PrintedLine("allow", "db", HostName.Number(4).Nqn)).Distinct());
         cluster.Cli("subsystem", "allow", "db", "any").Ok();
         cluster.Cli("subsystem", "allow", "db", HostName.Number(3).Nqn).Refused(5, "--new-secret");
 

@@ -32,6 +32,10 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
         if (WhyWrong(given) is { } wrong) { return Invalid(wrong); }
         HostSecretsRecord secrets = Read(facts.Store, subsystem);
         HostSecretRecord host = FindOrAdd(secrets, given.Host);
+        if (request.IfNone && (host.Secret.Length > 0 || host.TlsKey.Length > 0))
+        {
+            return Refuse(ControlStatus.StatusExists, $"host {given.Host} has a secret already");
+        }
         if (given.Secret.Length > 0) { host.Secret = given.Secret; }
         if (given.ControllerSecret.Length > 0) { host.ControllerSecret = given.ControllerSecret; }
         if (given.TlsKey.Length > 0) { host.TlsKey = given.TlsKey; }

@@ -44,6 +44,19 @@ public sealed class SecretStoreTests
         }
     }
 
+    [Fact]
+    public void The_second_of_two_first_secrets_is_refused()
+    {
+        Assert.Equal(ControlStatus.StatusOk, AllowFirst(Secret));
+        Assert.Equal(ControlStatus.StatusExists, AllowFirst(Other));
+        Assert.Equal(Secret, Secrets().Hosts.Single().Secret);
+
+        ControlStatus AllowFirst(string secret) => _mon.Do(new()
+        {
+            HostSecret = new() { Subsystem = "db", Host = new() { Host = Host, Secret = secret }, IfNone = true },
+        }).Status;
+    }
+
     /// <summary>An older gateway would believe every host that it finds among the others.</summary>
     [Fact]
     public void Older_versions_do_not_know_a_host_with_a_secret()
