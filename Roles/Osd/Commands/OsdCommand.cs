@@ -205,7 +205,7 @@ internal static class OsdCommand
         {
             string? joinedAs = JoinedHostOf(config);
             MachineMark own = new(HostName.Full, joinedAs ?? "");
-            DiskClaim claim = new(own, parsed.GetValue(HostOption) ?? joinedAs, onlyTakesDisk);
+            DiskClaim claim = new(own, parsed.GetValue(HostOption) ?? joinedAs, onlyTakesDisk) { Path = device };
             options = options with { IsOnBlockDevice = true, Claim = claim };
         }
         else if (onlyTakesDisk)

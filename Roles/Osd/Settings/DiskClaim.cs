@@ -21,7 +21,11 @@ internal sealed record DiskClaim(MachineMark Own, string? Host, bool IsForced)
     /// <summary>Time in which another machine notices that it has lost the disk, and its writes end.</summary>
     private const long HandOverNanos = 5 * WatchNanos;
 
-    private const string Remedy = "run 'fastblock osd --take-disk --device DEVICE' here, and start the OSD again";
+    /// <summary>The path of the disk, for messages.</summary>
+    public string Path { get; init; } = "DEVICE";
+
+    private string Remedy =>
+        $"run 'fastblock osd --take-disk --device {ShellText.Quote(Path)}' here, and start the OSD again";
 
     /// <summary>Marks the disk as this machine's. Afterwards no other machine writes to it.</summary>
     /// <param name="ask">Gets the OSD's record from the monitors; null = they do not tell.</param>
@@ -88,8 +92,10 @@ internal sealed record DiskClaim(MachineMark Own, string? Host, bool IsForced)
         if (osd.Up && (osd.RunsOn != Own.Machine || isNamesake))
         {
             // After a quick move or a new name, the monitors soon take it for down. Units retry after this exit code.
+            string advice = IsForced ? "If that machine is off, repeat this once 'fastblock osd ls' shows it down"
+                : $"If it is to move, stop it, and run {move}";
             throw new OperatorException(isMoved ? ExitCode.Failed : ExitCode.WrongState,
-                $"{refusal}. It still runs there. If it is to move, stop it, and run {move}");
+                $"{refusal}. It still runs there. {advice}");
         }
         if (!isMoved)
         {
@@ -97,10 +103,12 @@ internal sealed record DiskClaim(MachineMark Own, string? Host, bool IsForced)
                 $"{refusal}. If it has moved here, run {move}, and start it again");
         }
         // An OSD that counts as down may be frozen, and write as soon as it wakes.
-        if (mark is { State: not MarkState.Released } && !IsForced && !Sabotage.Is(SabotageKind.DiskInUseTaken))
+        bool mayWrite = mark is null ? osd.RunsOn.Length > 0 : mark.State is not MarkState.Released;
+        if (mayWrite && !IsForced && !Sabotage.Is(SabotageKind.DiskInUseTaken))
         {
-            throw new OperatorException(ExitCode.WrongState, $"{refusal}. It has not stopped cleanly there, and may "
-                + $"still write. Power that machine off or unplug the disk there, {Remedy}");
+            throw new OperatorException(ExitCode.WrongState, $"{refusal}. It has not released the disk there, and may "
+                + "still write. Unless that is a former name of this machine, power it off or unplug the disk there. "
+                + $"Then {Remedy}");
         }
     }
 
@@ -111,9 +119,11 @@ internal sealed record DiskClaim(MachineMark Own, string? Host, bool IsForced)
         bool isOwn = found is { State: MarkState.Released } && !IsRival(found);
         if (!isOwn)
         {
+            // The contender stands in for a user's mark that cannot be read.
+            MachineMark? last = found ?? await MachineMark.ReadAsync(device, MarkPlace.Contender, label.Device);
             OsdInfo? osd = await ask();
-            Require(label.NodeId, found, osd);
-            isOwn = found is null && LastMachineOf(osd) == Own.Machine;
+            Require(label.NodeId, last, osd);
+            isOwn = found is null && !IsRival(last) && LastMachineOf(osd) == Own.Machine;
             // A needless contender would stop the winner's next start after a crash.
             await RequireUnchangedAsync();
         }

@@ -49,7 +49,7 @@ internal sealed class SharedFolder : IDisposable
                 $"{place.Folder} must belong to the OSD's user, with mode 0700");
         }
         string common = string.Join(' ', IdentityOf("/proc/self/exe"), IdentityOf("/proc/self/ns/net"),
-            IdentityOf("."), Environment.MachineName, place.FileSystem);
+            IdentityOf("."), HostName.Full, place.FileSystem);
         _stem = $"/proc/self/fd/{_fd}/0x{place.Mask:x}-{Crc32C.Compute(Encoding.UTF8.GetBytes(common)):x8}";
     }
 

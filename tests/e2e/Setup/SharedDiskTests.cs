@@ -55,7 +55,7 @@ public sealed class SharedDiskTests
         _ = Shell.Run("kill", "-STOP", $"{moved.Id}").Ok();
         AwaitOsd(host, "down");
         _ = host.Cli("osd", "move", "0", "--host", "h1").Ok();
-        host.Cli("osd", "--device", disk.Path).Refused(5, "has not stopped cleanly there");
+        host.Cli("osd", "--device", disk.Path).Refused(5, $"--take-disk --device {disk.Path}");
 
         // An operator is wrong about it: it has not been powered off.
         _ = host.Cli("osd", "--take-disk", "--device", disk.Path).Ok();

@@ -14,6 +14,8 @@ public sealed class DiskClaimTests
     [InlineData(null, "b.example", "first", true, ExitCode.Ok)] // an upgrade
     [InlineData(null, "a", "first", true, ExitCode.WrongState)]
     [InlineData(null, "a", "first", false, ExitCode.WrongState)]
+    [InlineData(null, "a", "second", false, ExitCode.WrongState)] // no mark says that it has stopped
+    [InlineData(null, "", "second", false, ExitCode.Ok)]
     [InlineData(null, null, "", false, ExitCode.Ok)]
     [InlineData("a", null, "", false, ExitCode.NoConnection)]
     [InlineData("a", "b.example", "a", false, ExitCode.WrongState)] // it has been moved away, and is starting there
