@@ -1076,6 +1076,9 @@ internal enum SabotageKind
     /// <summary>An OSD trusts its mark on a disk although another machine has tried for it since.</summary>
     DiskContenderIgnored,
 
+    /// <summary>A worker trusts for good that the description which it has written is still there.</summary>
+    DescriptionNotReadBack,
+
     /// <summary>A primary goes on building on a pack that a standby cannot read.</summary>
     StandbyFindingIgnored,
 

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
+using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Access.KeyFiles;
@@ -16,6 +18,12 @@ namespace Fastblock.Roles.Cli.Access;
 /// themselves stay.</summary>
 internal static class AuthRefreshCommand
 {
+    private static readonly Option<string?> NewCluster = new("--new-cluster")
+    {
+        Description = "Point the files to the cluster into which theirs was restored. That restore prints this value.",
+        HelpName = "ID:AUTHORITY",
+    };
+
     public static Command Create()
     {
         Argument<string[]> files = new("FILE") { Description = "Key files.", Arity = ArgumentArity.OneOrMore };
@@ -23,12 +31,59 @@ internal static class AuthRefreshCommand
             "Write the present monitors into key files, and the cluster's authority if all monitors were lost.",
             "fastblock auth refresh /srv/safe/*.key", "fastblock auth refresh vm1.key --mon 10.0.0.4");
         refresh.Arguments.Add(files);
-        return refresh.Does(parsed => ClusterSession.Run(ConfigOf(parsed, parsed.GetRequiredValue(files)[0]),
+        refresh.Options.Add(NewCluster);
+        return refresh.Does(parsed => parsed.GetValue(NewCluster) is { } cluster
+            ? Move(parsed, parsed.GetRequiredValue(files), cluster) : Refresh(parsed, parsed.GetRequiredValue(files)));
+    }
+
+    /// <summary>Returns the command that points a key file of a lost cluster to this one; empty = it uses no keys.
+    /// </summary>
+    public static string MoveLineOf(ClusterInfo cluster) => cluster.Authority.IsNone ? ""
+        : $"fastblock auth refresh FILE --mon {string.Join(',', MonsFile.MembersOf(cluster))} {NewCluster.Name} "
+            + $"{cluster.Uuid}:{Convert.ToHexStringLower(cluster.Authority.ToBytes())}";
+
+    /// <summary>Rewrites each file once the new cluster has let its key in.</summary>
+    private static ExitCode Move(ParseResult parsed, string[] paths, string text)
+    {
+        (Guid uuid, PublicKey authority) = ParseCluster(text);
+        FastblockConfig config = CommonOptions.ConfigOf(parsed);
+        if (config.Cluster.KeyPlaces is not { Mons: not null } places)
+        {
+            throw new OperatorException(ExitCode.Usage, $"{NewCluster.Name} needs --mon, with the new monitors");
+        }
+        bool asJson = parsed.GetValue(CommonOptions.Json);
+        foreach (string path in paths)
+        {
+            KeyFile key =
+                KeyReader.Read(path, out _) with { Cluster = uuid, Authority = authority, Mons = places.Mons };
+            KeyPlaces own = places.With(new FoundKey(key, path, IsNamed: true));
+            _ = ClusterSession.Run(config with { Cluster = config.Cluster with { KeyPlaces = own } }, asJson,
+                CommonOptions.TimeoutOf(parsed), async session =>
+            {
+                List<string> mons = MonsFile.MembersOf((await session.LayoutAsync()).Cluster!);
+                Rewrite(path, key with { Mons = mons });
+                CommandOutput.PrintObject(asJson, json => CommandOutput.WriteStrings(json, "mons", mons),
+                    $"{path} names cluster {uuid} at {string.Join(", ", mons)}");
+                return ExitCode.Ok;
+            });
+        }
+        return ExitCode.Ok;
+    }
+
+    private static (Guid Uuid, PublicKey Authority) ParseCluster(string text) =>
+        text.Trim().Split(':') is [string id, { Length: 2 * PublicKey.SizeBytes } digits]
+        && Guid.TryParse(id, out Guid uuid)
+        && digits.All(char.IsAsciiHexDigit) && PublicKey.TryRead(Convert.FromHexString(digits), out PublicKey authority)
+            ? (uuid, authority) : throw new OperatorException(ExitCode.Usage,
+                $"{NewCluster.Name} needs the whole text that 'fastblock backup restore --all' has printed");
+
+    private static ExitCode Refresh(ParseResult parsed, string[] paths) =>
+        ClusterSession.Run(ConfigOf(parsed, paths[0]),
             parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed), async session =>
         {
             ClusterInfo cluster = (await session.LayoutAsync()).Cluster!;
             List<(string Path, KeyFile Key)> keys = [];
-            foreach (string path in parsed.GetRequiredValue(files))
+            foreach (string path in paths)
             {
                 KeyFile key = KeyReader.Read(path, out _);
                 keys.Add(key.Cluster == cluster.Uuid ? (path, key) : throw new OperatorException(ExitCode.WrongState,
@@ -50,8 +105,7 @@ internal static class AuthRefreshCommand
                 json.WriteEndObject();
             }, output => keys.ForEach(one => output.WriteLine($"{one.Path} names {string.Join(", ", mons)}")));
             return ExitCode.Ok;
-        }));
-    }
+        });
 
     /// <summary>A machine without any other key uses that of the first file.</summary>
     private static FastblockConfig ConfigOf(ParseResult parsed, string first)

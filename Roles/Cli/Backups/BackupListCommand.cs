@@ -16,8 +16,7 @@ namespace Fastblock.Roles.Cli.Backups;
 internal static class BackupListCommand
 {
     private sealed record Summary(string Name, bool IsGroup, string[] Images, string Id, int Backups,
-        CatalogEntry? Latest,
-        string State);
+        CatalogEntry? Latest, string Volume, string State);
 
     public static Command Create()
     {
@@ -37,8 +36,10 @@ internal static class BackupListCommand
     private static async ReactorTask<ExitCode> SeriesAsync(Repository repo, ParseResult parsed)
     {
         List<Summary> all = [];
+        VolumeFates fates = await VolumeFates.ReadAsync(repo);
         await FoundSeries.VisitAsync(repo, parsed, one => all.Add(new Summary(one.Name, one.Head.Catalog.Group,
-            [.. one.Head.Catalog.Images], one.Id, one.Head.Listed.Count, one.Head.Listed.LastOrDefault(), one.State)));
+            [.. one.Head.Catalog.Images], one.Id, one.Head.Listed.Count, one.Head.Listed.LastOrDefault(),
+            fates.Of(one.Head), one.State)));
         CommandOutput.PrintList(parsed.GetValue(CommonOptions.Json),
             all.OrderBy(one => one.Name, StringComparer.Ordinal).ThenBy(one => one.Latest?.TakenMs), (json, one) =>
             {
@@ -47,11 +48,12 @@ internal static class BackupListCommand
                 CommandOutput.WriteStrings(json, "images", one.Images);
                 json.WriteString("series", one.Id);
                 json.WriteNumber("backups", one.Backups);
+                json.WriteString("volume", one.Volume);
                 WriteFields(json, one.Latest ?? new CatalogEntry(), one.State);
-            }, new TextTable("NAME", "KIND", "SERIES", ">BACKUPS", "LATEST", ">SIZE", "STATE"), one =>
+            }, new TextTable("NAME", "KIND", "SERIES", ">BACKUPS", "LATEST", ">SIZE", "VOLUME", "STATE"), one =>
             [
                 one.Name, one.IsGroup ? "group" : "image", one.Id, $"{one.Backups}", one.Latest?.Name ?? "-",
-                SizeText.Format(one.Latest?.SizeBytes ?? 0), one.State,
+                SizeText.Format(one.Latest?.SizeBytes ?? 0), one.Volume.Length > 0 ? one.Volume : "-", one.State,
             ]);
         return ExitCode.Ok;
     }

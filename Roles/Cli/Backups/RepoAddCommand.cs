@@ -22,7 +22,8 @@ namespace Fastblock.Roles.Cli.Backups;
 
 /// <summary><c>fastblock repo add</c>. It writes the repository file, then the repository, then the cluster's record.
 /// So no backup exists without a stored key, and a repetition takes the key from the file.</summary>
-internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult setup)
+/// <param name="from">The file of an existing repository; null = none is given.</param>
+internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult setup, string? from)
 {
     public const string AnyHost = "any";
 
@@ -53,7 +54,7 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
     };
 
     private readonly RepoRecord? _old = setup.Repos.FirstOrDefault(one => one.Record.Name == name)?.Record;
-    private readonly string? _place = run.Parsed.GetValue(Place), _from = run.Parsed.GetValue(From);
+    private readonly string? _place = run.Parsed.GetValue(Place), _from = from;
 
     private bool IsNew => _place is not null && _from is null;
 
@@ -76,18 +77,38 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
             }
             return CopyRun.Run(parsed, async run =>
             {
-                // An empty request is called invalid only if this key may add repositories.
-                ControlReply trial = await run.Calls.TryAsync(new() { RepoAdd = new() });
-                if (trial.Status is not ControlStatus.StatusInvalid || UnknownRequest.Is(trial))
-                {
-                    ClusterSession.Require(trial, $"repository '{name}' was not added");
-                }
-                return await new RepoAddCommand(run, name, await BackupQueries.SetupAsync(run.Step())).RunAsync();
+                await RequireRightAsync(run, $"repository '{name}' was not added");
+                BackupSetupResult setup = await BackupQueries.SetupAsync(run.Step());
+                RepoAddCommand command = new(run, name, setup, parsed.GetValue(From));
+                command.Print(await command.RunAsync());
+                return ExitCode.Ok;
             });
         });
     }
 
-    private async ReactorTask<ExitCode> RunAsync()
+    /// <summary>Throws unless the key is an administrator's.</summary>
+    public static async ReactorTask RequireRightAsync(CopyRun run, string refused)
+    {
+        // An empty request is called invalid only if this key may add repositories.
+        ControlReply trial = await run.Calls.TryAsync(new() { RepoAdd = new() });
+        if (trial.Status is not ControlStatus.StatusInvalid || UnknownRequest.Is(trial))
+        {
+            ClusterSession.Require(trial, refused);
+        }
+    }
+
+    /// <summary>Throws if a repository file would lie in its repository.</summary>
+    public static void RequireApart(string path, RepoAccess access)
+    {
+        if (access is { Folder.Length: > 0, Key.IsEmpty: false }
+            && RepoFolder.IsIn(Path.GetFullPath(path), access.Folder))
+        {
+            throw new OperatorException(ExitCode.Usage,
+                $"{path} would put the key beside the backups: give --out a file outside of {access.Folder}");
+        }
+    }
+
+    public async ReactorTask<RepoRecord> RunAsync()
     {
         RepoAccess before = await FindAccessAsync();
         if (OutPath is null && _from is not null && before.Ca.Contains("PRIVATE KEY", StringComparison.Ordinal))
@@ -97,7 +118,11 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
         before.Ca = CertificateText.Clean(before.Ca);
         RepoAccess access = await run.BlockAsync(() => RepoAddress.Apply(run.Parsed, _place, before));
         RepoAccess? filed = await run.BlockAsync(() => ReadOut(access));
-        if (filed is not null) { (access.Uuid, access.Key) = (filed.Uuid, filed.Key); }
+        if (filed is not null && IsNew)
+        {
+            (access.Uuid, access.Key) = (filed.Uuid, filed.Key);
+            access.FormerKeys.AddRange(filed.FormerKeys);
+        }
         RequireOwnName(access);
 
         using IObjectStore store = ObjectStores.Open(run.Reactor, access);
@@ -122,8 +147,7 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
             Notice.Tell("the repository file has the old address or credentials: repeat the command with --out FILE");
         }
         Notice.Tell(BackupQueries.WhyNoWorker(setup, record));
-        Print(record);
-        return ExitCode.Ok;
+        return record;
     }
 
     /// <summary>Draws the identity of a new repository, or reads that of an existing one.</summary>
@@ -161,12 +185,7 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
     private RepoAccess? ReadOut(RepoAccess access)
     {
         if (OutPath is not { } path) { return null; }
-        if (access is { Folder.Length: > 0, Key.IsEmpty: false }
-            && RepoFolder.IsIn(Path.GetFullPath(path), access.Folder))
-        {
-            throw new OperatorException(ExitCode.Usage,
-                $"{path} would put the key beside the backups: give --out a file outside of {access.Folder}");
-        }
+        RequireApart(path, access);
         if (!Path.Exists(path)) { return null; }
         OperatorException taken = new(ExitCode.Exists, $"{path} exists, and is not the file of this repository: "
             + "it is not overwritten; give --out another file");

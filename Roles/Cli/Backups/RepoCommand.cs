@@ -14,7 +14,7 @@ internal static class RepoCommand
     public static Command Create() =>
         new ManualCommand("repo", "Manage repositories: the folders and S3 buckets that hold backups.")
         {
-            RepoAddCommand.Create(), CreateList(), CreateRemove(),
+            RepoAddCommand.Create(), CreateList(), RepoRotateCommand.Create(), CreateRemove(),
         };
 
     public static void WriteFields(Utf8JsonWriter json, RepoRecord repo)
@@ -37,16 +37,19 @@ internal static class RepoCommand
                 WriteFields(json, one.Record);
                 json.WriteNumber("series", one.Series);
                 json.WriteNumber("stored_bytes", one.StoredBytes);
-                json.WriteString("trouble", BackupQueries.WhyStalled(setup, one) ?? "");
+                json.WriteString("trouble", TroubleOf(setup, one) ?? "");
             }, new TextTable("REPO", "LOCATION", "ENCRYPTED", "HOST", ">SERIES", ">STORED", "STATE"), one =>
             [
                 one.Record.Name, one.Record.Location, one.Record.Encrypted ? "yes" : "no",
                 one.Record.Host.Length > 0 ? one.Record.Host : RepoAddCommand.AnyHost, $"{one.Series}",
-                SizeText.Format(one.StoredBytes), BackupQueries.WhyStalled(setup, one) ?? "ok",
+                SizeText.Format(one.StoredBytes), TroubleOf(setup, one) ?? "ok",
             ]);
             return ExitCode.Ok;
         }));
     }
+
+    private static string? TroubleOf(BackupSetupResult setup, RepoStatus repo) =>
+        BackupQueries.WhyStalled(setup, repo) ?? (repo.SiteTrouble.Length > 0 ? repo.SiteTrouble : null);
 
     private static ManualCommand CreateRemove()
     {

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
@@ -17,7 +18,7 @@ namespace Fastblock.Roles.Cli.Backups;
 /// the new group.</summary>
 internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec target)
 {
-    private static readonly Option<bool> SkipDamaged = new("--skip-damaged")
+    public static readonly Option<bool> SkipDamaged = new("--skip-damaged")
     {
         Description = "Put zeros in the place of lost data, list those ranges, and exit with code 1.",
     };
@@ -34,17 +35,46 @@ internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec
 
     public static Command Create()
     {
-        Argument<string> source = CopyOptions.Named("POOL/NAME[@BACKUP]",
-            "The backup of an image, a group or one of its members. By default the latest.");
-        Argument<string> target = CopyOptions.Named("POOL/IMAGE", "The new image, or the new group.");
-        ManualCommand restore = new("restore", "Make an image or a group from a backup. Repeat it to resume.",
-            "fastblock backup restore vol/vm1@latest vol/back",
-            "fastblock backup restore vol/db@20270101-030000 vol/db --repo ./nas.repo");
-        return restore.With([source, target], RepoArguments.Repo, RepoArguments.Series, SkipDamaged, OldKeys, Member,
-            CopyOptions.WithoutRoom, SpreadOption.Option, CopyOptions.Rate, CopyOptions.NoProgress).Does(parsed =>
+        Argument<string?> source = new("POOL/NAME[@BACKUP]|POOL")
         {
-            ImageSpec from = ImageSpec.ParseImageOrSnapshot(parsed.GetRequiredValue(source)),
-                to = ImageSpec.Parse(parsed.GetRequiredValue(target));
+            Description = "The backup of an image, a group or one of its members, by default the latest. A pool "
+                + "stands for the latest backups of its living volumes.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        Argument<string?> target = new("POOL/IMAGE|POOL")
+        {
+            Description = "The new image, the new group, or the pool that gets the volumes.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        ManualCommand restore = new("restore",
+            "Make an image, a group, a pool or a whole site from backups. Repeat it to resume.",
+            "fastblock backup restore vol/vm1@latest vol/back",
+            "fastblock backup restore vol/db@20270101-030000 vol/db --repo ./nas.repo",
+            "fastblock backup restore vol rescue", "fastblock backup restore --all --repo ./nas.repo");
+        Option[] ofOne = [RepoArguments.Series, OldKeys, Member, SpreadOption.Option],
+            ofMany = [SiteChoice.Cluster, SiteRestore.DryRun, SiteRestore.Yes];
+        return restore.With([source, target], [RepoArguments.Repo, SkipDamaged, .. ofOne, SiteRestore.All, .. ofMany,
+            CopyOptions.WithoutRoom, CopyOptions.Rate, CopyOptions.NoProgress]).Does(parsed =>
+        {
+            (string? first, string? second) = (parsed.GetValue(source), parsed.GetValue(target));
+            bool isAll = parsed.GetValue(SiteRestore.All);
+            if (isAll ? first is not null : second is null)
+            {
+                throw new OperatorException(ExitCode.Usage, "give a backup and a new name, two pools, or only --all");
+            }
+            bool isMany = isAll || !$"{first}{second}".Contains('/');
+            if (Array.Find(isMany ? ofOne : ofMany, one => parsed.GetResult(one) is { Implicit: false }) is { } unfit)
+            {
+                throw new OperatorException(ExitCode.Usage,
+                    $"{unfit.Name} is only for {(isMany ? "one image or group" : "a pool, or --all")}");
+            }
+            if (isAll) { return SiteRestore.Run(parsed, pools: null); }
+            if (isMany)
+            {
+                return SiteRestore.Run(parsed,
+                    (ImageSpec.ParseName(first!, "pool"), ImageSpec.ParseName(second!, "pool")));
+            }
+            ImageSpec from = ImageSpec.ParseImageOrSnapshot(first!), to = ImageSpec.Parse(second!);
             ulong? series = RepoArguments.SeriesOf(parsed);
             return CopyRun.Run(parsed, run => RepoSession.UseAsync(run.Step(), parsed, async repo =>
             {

@@ -44,6 +44,17 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
 
     public bool IsOfSameBackup => Left?.Unfinished?.Source.Split('#')[0] == _mark.Source;
 
+    /// <summary>True if an earlier restore of the same image has left <see cref="Left"/> unfinished.</summary>
+    public bool IsLeftOwn => Left is not null && IsOwn(Left.Unfinished);
+
+    /// <summary>True if it takes the place of a lost image, and so gets the labels of drivers, too.</summary>
+    public bool IsOriginal { get; init; }
+
+    /// <summary>As in <see cref="ImageCreateRequest.Spread"/>.</summary>
+    public uint Spread { get; init; } = SpreadOption.Of(run.Parsed);
+
+    public bool TellsOfKeys { get; init; } = true;
+
     public long LostBytes { get; private set; }
 
     public string Text => $"'{Source}' restored as '{spec}': size {SizeText.Format(saved.SizeBytes)}, "
@@ -56,7 +67,8 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
 
     /// <summary>With its own labels, a driver would take the copy for its volume.</summary>
     private Dictionary<string, string> Labels =>
-        new(saved.Record.Labels.Where(label => label.Key.Split('.') is not ["csi" or "cinder" or "pve", _, ..]));
+        new(saved.Record.Labels.Where(label =>
+            IsOriginal || label.Key.Split('.') is not ["csi" or "cinder" or "pve", _, ..]));
 
     /// <summary>Owns the image that an earlier run has left, and refuses any other.</summary>
     /// <returns>The room that the restore still needs.</returns>
@@ -64,21 +76,32 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
     {
         _ = ImageShowCommands.FindPool(run.Step(), run.Step().Mon.Map, spec.Pool, "--manage");
         if (Left is null) { return saved.DataBytes; }
-        RequireOwn(Left.Unfinished);
-        await OwnAsync(Left.Id);
+        await OwnLeftAsync();
         return Math.Max(0, saved.DataBytes - await new ImageSource(_target!.Image.Port, changes: null).CountAsync());
     }
+
+    public ReactorTask OwnLeftAsync()
+    {
+        RequireOwn(Left?.Unfinished);
+        return OwnAsync(Left!.Id);
+    }
+
+    /// <summary>Makes the image, unfinished, and leaves it to a later instance.</summary>
+    public async ReactorTask CreateAsync() => _ = await MakeAsync((await KeysAsync(wantsOld: true))?.First);
+
+    public ReactorTask CloseAsync() => _target is null ? ReactorTask.Completed : run.CloseAsync(_target.Image);
 
     /// <summary>Makes the image unless it exists, and gives it the size and the key slots.</summary>
     public async ReactorTask PrepareAsync(bool wantsOldKeys)
     {
-        RestoredKeys? keys = saved.Record.Cipher == 0 ? null : new(run, spec,
-            wantsOldKeys ? saved.Record : (await backup.WithLaterKeysAsync(saved.Record))[0], wantsOldKeys);
-        if (_target is null) { await MakeAsync(keys?.First); }
+        RestoredKeys? keys = await KeysAsync(wantsOldKeys);
+        if (_target is null) { await OwnAsync(await MakeAsync(keys?.First)); }
         else if (!IsOfSameBackup) { await ReplaceLabelsAsync(); }
         await _target!.MarkAsync(_mark);
         await _target.ResizeAsync(saved.SizeBytes);
-        if (keys is not null) { await keys.StoreAsync(Id); }
+        if (keys is null) { return; }
+        await keys.StoreAsync(Id);
+        if (TellsOfKeys || saved.Record.Keys.Count == 0) { keys.Tell(); }
     }
 
     public async ReactorTask FillAsync(WorkMeter meter, bool skipsDamage)
@@ -118,7 +141,11 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
         json.WriteEndObject();
     }
 
-    private async ReactorTask MakeAsync(ImageKeySlot? key)
+    /// <returns>Null if the image is not encrypted.</returns>
+    private async ReactorTask<RestoredKeys?> KeysAsync(bool wantsOld) => saved.Record.Cipher == 0 ? null
+        : new(run, spec, wantsOld ? saved.Record : (await backup.WithLaterKeysAsync(saved.Record))[0], wantsOld);
+
+    private async ReactorTask<ImageId> MakeAsync(ImageKeySlot? key)
     {
         ImageCreateRequest create = new()
         {
@@ -132,13 +159,13 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
             Writers = saved.Record.MaxWriters,
             Unfinished = _mark,
             Labels = { Labels },
-            Spread = SpreadOption.Of(run.Parsed),
+            Spread = Spread,
         };
         await SpreadOption.CheckAsync(run.Step(), create.Spread);
         await SectorOption.CheckAsync(run.Step(), SectorSize.FromField(create.SectorBytes));
         ControlReply reply = await run.Images.CreateAsync(create);
         NewImageKey.Require(reply, $"image '{spec}' was not made", $"it is unknown whether image '{spec}' was made");
-        await OwnAsync(new ImageId(reply.ImageCreateResult.Id));
+        return new ImageId(reply.ImageCreateResult.Id);
     }
 
     private async ReactorTask ReplaceLabelsAsync()
@@ -156,10 +183,13 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
         RequireOwn(_target.Mark); // another run may just have finished
     }
 
+    private bool IsOwn(UnfinishedRecord? mark) =>
+        mark?.Kind is UnfinishedKind.Restore && mark.Source.Split(' ')[0] == _mark.Source.Split(' ')[0]
+        && (Left is null || (Left.Encryption?.Check ?? 0) == saved.Record.KeyCheck);
+
     private void RequireOwn(UnfinishedRecord? mark)
     {
-        if (mark?.Kind is UnfinishedKind.Restore && mark.Source.Split(' ')[0] == _mark.Source.Split(' ')[0]
-            && (Left is null || (Left.Encryption?.Check ?? 0) == saved.Record.KeyCheck)) { return; }
+        if (IsOwn(mark)) { return; }
         throw new OperatorException(ExitCode.Exists,
             $"there is an image '{spec}' already, and a restore overwrites none: choose another name");
     }

@@ -35,6 +35,11 @@ internal sealed class RestoredKeys(CopyRun run, ImageSpec spec, ManifestImage sa
                 new() { ImageKeyChange = new() { Image = image, Add = slot, Remove = { stale } } }, refused);
             stale.Clear();
         }
+    }
+
+    /// <summary>Says which keys open the image.</summary>
+    public void Tell()
+    {
         string origin = $"{saved.Pool}/{saved.Name}";
         Notice.Tell($"image '{spec}' is encrypted, " + (saved.Keys.Count == 0
             ? "and its backup has no key slot: add one with the file from 'fastblock image key export'"

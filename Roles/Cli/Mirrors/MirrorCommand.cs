@@ -1,6 +1,7 @@
 using System;
 using System.CommandLine;
 using Fastblock.Native.Reactor;
+using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Client.Sessions;
@@ -28,10 +29,11 @@ internal static class MirrorCommand
             Required = true,
         };
         return OfVolume(new("add",
-            "Make a standby that follows the backups of an image or a group, or change its --rate.",
-            "fastblock mirror add vol/db --from safe --site lyon")
-            { from, Site, Pool, CopyOptions.StoredRate, Series },
-            mirror => MirrorSetup.AddAsync(mirror, mirror.Parsed.GetRequiredValue(from)));
+            "Make a standby that follows the backups of an image, a group or a pool, or change its --rate.",
+            "fastblock mirror add vol/db --from safe --site lyon", "fastblock mirror add vol --from safe --site lyon")
+            { from, Site, Pool, CopyOptions.StoredRate, Series, SiteChoice.Cluster },
+            mirror => MirrorSetup.AddAsync(mirror, mirror.Parsed.GetRequiredValue(from)),
+            (pool, parsed, _) => pool.AddAsync(parsed.GetRequiredValue(from)));
     }
 
     private static ManualCommand CreateList()
@@ -62,7 +64,8 @@ internal static class MirrorCommand
             "fastblock mirror rm vol/db", "fastblock mirror rm vol/db --standby lyon")
             { force, standby, Repo, CopyOptions.NoProgress },
             mirror => mirror.Parsed.GetValue(standby) is { } site ? MirrorSetup.ForgetAsync(mirror, site)
-                : MirrorSetup.RemoveAsync(mirror, mirror.Parsed.GetValue(force)));
+                : MirrorSetup.RemoveAsync(mirror, mirror.Parsed.GetValue(force)),
+            (pool, parsed, body) => parsed.GetValue(standby) is null ? pool.RemoveAsync(body) : pool.RunAsync(body));
     }
 
     private static ManualCommand CreateTest()
@@ -75,7 +78,8 @@ internal static class MirrorCommand
         };
         return OfVolume(new("test", "Clone a standby's last complete backup, for a rehearsal. The mirror goes on.",
             "fastblock mirror test vol/db --prefix try-") { prefix, Repo, CommonOptions.ImageKey, ParentKeyRule.Share },
-            mirror => new MirrorRehearsal(mirror, mirror.Parsed.GetRequiredValue(prefix)).RunAsync());
+            mirror => new MirrorRehearsal(mirror, mirror.Parsed.GetRequiredValue(prefix)).RunAsync(),
+            (pool, _, body) => pool.RunAsync(body));
     }
 
     private static ManualCommand CreateDemote()
@@ -88,7 +92,8 @@ internal static class MirrorCommand
         return OfVolume(new("demote", "Make a primary a standby, and wait for its last backup. Stop its guests first.",
             "fastblock mirror demote vol/db --to lyon")
             { to, Repo, Site, Pool, CopyOptions.StoredRate, CopyOptions.NoProgress },
-            mirror => MirrorSwitch.DemoteAsync(mirror, mirror.Parsed.GetValue(to)));
+            mirror => MirrorSwitch.DemoteAsync(mirror, mirror.Parsed.GetValue(to)),
+            (pool, _, body) => pool.HandOverAsync(body, needsAll: true));
     }
 
     private static ManualCommand CreatePromote()
@@ -100,28 +105,45 @@ internal static class MirrorCommand
         return OfVolume(new("promote", "Make a standby the primary, once it has the last backup of the demoted one.",
             "fastblock mirror promote vol/db", "fastblock mirror promote vol/db --force")
             { force, Repo, CopyOptions.NoProgress },
-            mirror => MirrorSwitch.PromoteAsync(mirror, mirror.Parsed.GetValue(force)));
+            mirror => MirrorSwitch.PromoteAsync(mirror, mirror.Parsed.GetValue(force)),
+            (pool, _, body) => pool.PromoteAsync(body));
     }
 
     private static ManualCommand CreateRejoin() => OfVolume(
         new("rejoin", "Follow the other of two primaries. This site's state stays as the snapshot split-DATE.",
             "fastblock mirror rejoin vol/db") { Repo, Series, Site, Pool, CopyOptions.StoredRate },
-            MirrorSwitch.RejoinAsync);
+            MirrorSwitch.RejoinAsync, (pool, _, body) => pool.HandOverAsync(body, needsAll: false));
 
-    private static ManualCommand OfVolume(ManualCommand command, Func<MirrorRun, ReactorTask> body)
+    /// <param name="ofPool">Runs the command for a pool, and gets <paramref name="body"/> for its volumes.</param>
+    private static ManualCommand OfVolume(ManualCommand command, Func<MirrorRun, ReactorTask> body,
+        Func<PoolMirror, ParseResult, Func<MirrorRun, ReactorTask>, ReactorTask> ofPool)
     {
-        Argument<string> name = CopyOptions.Named("POOL/GROUP|POOL/IMAGE", "The volume.");
+        Argument<string> name = CopyOptions.Named("POOL/GROUP|POOL/IMAGE|POOL", "The volume, or all of a pool.");
         return command.With([name], Group).Does(parsed =>
         {
-            ImageSpec spec = ImageSpec.Parse(parsed.GetRequiredValue(name));
+            string text = parsed.GetRequiredValue(name);
+            ImageSpec? spec = text.Contains('/') ? ImageSpec.Parse(text) : null;
+            string pool = spec?.Pool ?? ImageSpec.ParseName(text, "pool");
+            Option[] unfit = spec is null ? [Series, Group] : [SiteChoice.Cluster];
+            if (Array.Find(unfit, one => parsed.GetResult(one) is { Implicit: false }) is { } option)
+            {
+                throw new OperatorException(ExitCode.Usage,
+                    $"{option.Name} is only for {(spec is null ? "one volume" : "a pool")}");
+            }
             return CopyRun.Run(parsed, async run =>
             {
                 _ = await run.Step().MapAsync();
-                MirrorRun mirror = new(run, spec);
-                await mirror.RequireRightAsync();
-                await body(mirror);
+                await MirrorRun.RequireRightAsync(run, text);
+                if (spec is null) { await ofPool(new PoolMirror(run, pool), parsed, body); }
+                else { await RunAsync(new MirrorRun(run, spec), body); }
                 return ExitCode.Ok;
             });
         });
+    }
+
+    private static async ReactorTask RunAsync(MirrorRun mirror, Func<MirrorRun, ReactorTask> body)
+    {
+        try { await body(mirror); }
+        catch (OperatorException error) { throw mirror.WithAftermath(error); }
     }
 }

@@ -28,6 +28,15 @@ internal sealed class MirrorRun(CopyRun run, ImageSpec spec)
     public ClusterMap Map => run.Calls.Mon.Map;
     public Guid Cluster => Map.Cluster!.Uuid;
 
+    /// <summary>The series, if a command about a pool has chosen it; 0 = the name tells.</summary>
+    public ulong Series { get; init; }
+
+    /// <summary>Collects the results of a command about a pool; null = this run prints its own.</summary>
+    public List<(string Text, Action<Utf8JsonWriter> Fields)>? Results { get; init; }
+
+    /// <inheritdoc cref="CopyRun.Aftermath"/>
+    public string Aftermath { get; set; } = "";
+
     public MirrorAdmin Admin { get; } = new(run.Calls, new MirrorImages(run.Calls, run.Links, run.Step().ImageOptions,
         ClientDescription.Of($"mirror {run.Parsed.CommandResult.Command.Name}"))
     { Copy = (source, write) => run.CopyAsync(source, write) });
@@ -39,6 +48,7 @@ internal sealed class MirrorRun(CopyRun run, ImageSpec spec)
     /// group.</summary>
     public async ReactorTask<SeriesStatus> FindAsync()
     {
+        if (Series != 0) { return await Admin.FindAsync(Series); }
         List<SeriesStatus> all = await ListAsync();
         string? repo = Parsed.GetValue(MirrorOptions.Repo);
         all = all.FindAll(one => (repo ?? one.Repo) == one.Repo
@@ -63,10 +73,10 @@ internal sealed class MirrorRun(CopyRun run, ImageSpec spec)
         await RepoSession.UseAsync(run.Reactor, await RepoSession.AccessAsync(run.Step(), name), work);
 
     /// <summary>Refuses a key that is no administrator's, before it fences anything.</summary>
-    public async ReactorTask RequireRightAsync()
+    public static async ReactorTask RequireRightAsync(CopyRun run, string name)
     {
         ControlReply reply = await run.Calls.TryAsync(new() { MirrorChange = new() { CheckOnly = true } });
-        if (reply.Status is not ControlStatus.StatusNotFound) { _ = MonCalls.Accepted(reply, $"mirror '{Name}'"); }
+        if (reply.Status is not ControlStatus.StatusNotFound) { _ = MonCalls.Accepted(reply, $"mirror '{name}'"); }
     }
 
     /// <summary>Names the images that the end of a mirror has left unfinished, also in a warning.</summary>
@@ -84,11 +94,20 @@ internal sealed class MirrorRun(CopyRun run, ImageSpec spec)
     }
 
     /// <summary>Prints the result, whose JSON begins with the volume's name.</summary>
-    public void Print(string text, Action<Utf8JsonWriter> fields) => CommandOutput.PrintObject(run.Json, json =>
+    public void Print(string text, Action<Utf8JsonWriter> fields)
     {
-        json.WriteString("name", Name);
-        fields(json);
-    }, text);
+        if (Results is null) { CommandOutput.PrintObject(run.Json, WriteAll, text); }
+        else { Results.Add((text, WriteAll)); }
+
+        void WriteAll(Utf8JsonWriter json)
+        {
+            json.WriteString("name", Name);
+            fields(json);
+        }
+    }
+
+    public OperatorException WithAftermath(OperatorException error) => Aftermath.Length == 0 ? error
+        : new OperatorException(error.Code, $"{error.Message}; {Aftermath}") { Reason = error.Reason };
 
     private string AdviceForMember(SeriesStatus group) => Map.TryGetImage(spec.Pool, spec.Image, out ImageInfo? image)
         && MirrorRules.FormerMember(group.Record, image.Id.Value) is not null

@@ -24,10 +24,10 @@ internal static class MirrorSwitch
             repo => new MirrorSources(mirror, repo).FindHeirAsync(series.Record, to));
         settings.Heir = heir.Cluster;
         series = await mirror.Admin.DemoteAsync(series.Record.Id, settings);
-        mirror.Copy.Aftermath = $"'{mirror.Name}' stays demoted, and workers go on trying: repeat the command, or take "
+        mirror.Aftermath = $"'{mirror.Name}' stays demoted, and workers go on trying: repeat the command, or take "
             + "it back with 'fastblock mirror promote --force'";
         series = await new MirrorWait(mirror).UntilAsync(series, one => one.Role is not SeriesRole.Demoting);
-        mirror.Copy.Aftermath = "";
+        mirror.Aftermath = "";
         if (series.Record.Role is not SeriesRole.Standby)
         {
             throw new OperatorException(ExitCode.WrongState, $"another command has taken '{mirror.Name}' back");
@@ -130,9 +130,9 @@ internal static class MirrorSwitch
             isLast = reactor.NowNanos >= deadline;
             series = await mirror.Admin.HurryAsync(series.Record.Id);
             ulong turn = series.Record.Turn;
-            mirror.Copy.Aftermath = "nothing was promoted; --force goes on from the last complete backup";
+            mirror.Aftermath = "nothing was promoted; --force goes on from the last complete backup";
             series = await wait.UntilAsync(series, one => one.Accepted > turn || one.Role is not SeriesRole.Standby);
-            mirror.Copy.Aftermath = "";
+            mirror.Aftermath = "";
             if (series.Record.State is not { Heir.IsEmpty: true, Split: "" }) { break; }
             wait.Tell("no 'fastblock mirror demote' has ended at the primary");
             if (!isLast) { await reactor.Delay(Units.NanosPerSecond); }

@@ -51,7 +51,8 @@ internal sealed class MirrorWait(MirrorRun mirror)
     private async ReactorTask<SeriesStatus> FollowJobAsync(SeriesStatus series)
     {
         (ulong turn, long total) = (series.Record.Turn, series.Progress?.TotalBytes ?? 0);
-        using ProgressLine? line = ProgressLine.IsWanted(mirror.Parsed) ? new(Reactor.Clock, total) : null;
+        using ProgressLine? line = mirror.Results is null && ProgressLine.IsWanted(mirror.Parsed)
+            ? new(Reactor.Clock, total) : null;
         while (series.Running is not JobKind.None && series.Record.Turn == turn
             && (series.Progress?.TotalBytes ?? 0) == total)
         {

@@ -1,10 +1,13 @@
 using System;
 using System.Globalization;
+using System.Linq;
 using System.Text;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
+using Google.Protobuf;
 
 namespace Fastblock.Roles.Client.Backups;
 
@@ -14,7 +17,10 @@ internal static class RepoIdentity
     public const string FileName = "repository";
 
     private const string Title = "fastblock backup repository";
-    private const int MaxBytes = 4096;
+    private const int MaxBytes = 4096, CheckBytes = 16;
+
+    /// <summary>Has an empty file for each key but the first.</summary>
+    private const string KeyFolder = "keys";
 
     /// <summary>Makes a repository in an empty place. It may be repeated with the same uuid and key.</summary>
     /// <param name="storeKey">Runs if the place is free, before anything is written there.</param>
@@ -38,6 +44,7 @@ internal static class RepoIdentity
     {
         string place = repo.Store.Location;
         string[] lines = await LinesAsync(repo);
+        if (lines is not [_, _, string named, ..] || named == IdOf(repo)) { await RequireNewestKeyAsync(repo); }
         if (lines is [Title, string format, ..] && format.Split(' ') is ["format", string number]
             && uint.TryParse(number, CultureInfo.InvariantCulture, out uint version) && version > Envelope.Version)
         {
@@ -61,6 +68,11 @@ internal static class RepoIdentity
                 $"the key does not open the repository in {place}: use the file that 'fastblock repo add' wrote");
         }
     }
+
+    /// <summary>Tells the holders of former keys that there is a new one. They would take its files for damaged.
+    /// </summary>
+    public static ReactorTask MarkKeyAsync(Repository repo) =>
+        repo.Store.PutAsync($"{KeyFolder}/{CheckOf(repo, repo.Access.Key)}", []);
 
     /// <returns>Null if the file is sound.</returns>
     public static async ReactorTask<string?> FindDamageAsync(Repository repo) =>
@@ -112,5 +124,23 @@ internal static class RepoIdentity
     private static string IdOf(Repository repo) => $"id {Convert.ToHexStringLower(repo.Access.Uuid.Span)}";
 
     private static string KeyOf(Repository repo) => repo.Access.Key.IsEmpty ? "key none"
-        : $"key {Convert.ToHexStringLower(FileCipher.Derive(repo.Access, "check"), 0, 16)}";
+        : $"key {CheckOf(repo, RepoKeys.All(repo.Access).First())}";
+
+    private static string CheckOf(Repository repo, ByteString key) =>
+        Convert.ToHexStringLower(FileCipher.Derive(repo.Access, key, "check"), 0, CheckBytes);
+
+    private static async ReactorTask RequireNewestKeyAsync(Repository repo)
+    {
+        if (repo.Access.Key.IsEmpty) { return; }
+        string[] known = [.. RepoKeys.All(repo.Access).Select(key => CheckOf(repo, key))];
+        string? unknown = null;
+        await repo.ListAsync(KeyFolder, "", entry =>
+        {
+            bool isMarker = entry.Name.Length == 2 * CheckBytes && entry.Name.All(char.IsAsciiHexDigitLower);
+            if (isMarker && !known.Contains(entry.Name)) { unknown = entry.Name; }
+        });
+        if (unknown is null) { return; }
+        throw new StoreException(StoreFault.Denied, $"the repository in {repo.Store.Location} has a newer key "
+            + $"({KeyFolder}/{unknown}): use the file that 'fastblock repo rotate' wrote, with 'repo add --from'");
+    }
 }

@@ -34,20 +34,22 @@ internal sealed class Repository(Reactor reactor, IObjectStore store, RepoAccess
         options.UsesThreads ? await BlockingWork.RunAsync(reactor, work) : work();
 
     /// <returns>The size of the file.</returns>
-    public async ReactorTask<int> WriteAsync(string path, IMessage document)
+    public async ReactorTask<int> WriteAsync(string path, IMessage document,
+        int maxBytes = FormatRules.MaxDocumentBytes)
     {
         bool hasSectors = document is BackupManifest manifest && manifest.Images.Any(image => image.SectorBytes != 0);
         uint format = hasSectors ? (uint)Envelope.SectorsVersion : Envelope.Version;
-        ReadOnlyMemory<byte> file = Envelope.Seal(access, path, document.ToByteArray(), format);
+        ReadOnlyMemory<byte> file = Envelope.Seal(access, path, document.ToByteArray(), format, maxBytes);
         await store.PutAsync(path, [file]);
         return file.Length;
     }
 
-    public async ReactorTask<T> ReadAsync<T>(string path, MessageParser<T> parser, Func<T, bool> isValid)
-        where T : class, IMessage<T>
+    public async ReactorTask<T> ReadAsync<T>(string path, MessageParser<T> parser, Func<T, bool> isValid,
+        int maxBytes = FormatRules.MaxDocumentBytes) where T : class, IMessage<T>
     {
-        byte[] file = await GetAsync(path, 0, Envelope.MostFileBytes(FormatRules.MaxDocumentBytes));
-        return Blobs.Parse(parser, Envelope.Open(access, path, file)) is { } document && isValid(document) ? document
+        byte[] file = await GetAsync(path, 0, Envelope.MostFileBytes(maxBytes));
+        byte[] plain = Envelope.Open(access, path, file, maxBytes);
+        return Blobs.Parse(parser, plain) is { } document && isValid(document) ? document
             : throw new DamageException(path, "malformed");
     }
 

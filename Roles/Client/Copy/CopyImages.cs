@@ -58,6 +58,12 @@ internal sealed class CopyImages(OsdLinks links, string description, long timeou
         OpenAsync(new(pool.Name, image.Name) { Snapshot = snapshot?.Name }, image.Id, snapshot?.Id ?? 0, mode,
             options with { Keys = null });
 
+    public async ReactorTask CloseAsync(CopyImage image)
+    {
+        await image.CloseAsync();
+        _ = _open.Remove(image);
+    }
+
     public async ReactorTask CloseAllAsync()
     {
         links.Reactor.Disarm(Watch);

@@ -25,7 +25,12 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
     {
         BackupSetupResult result = new();
         result.Repos.AddRange(Table.Repos.Values
-            .Select(repo => new RepoStatus { Record = repo, Trouble = _lateness.TroubleOf(repo) ?? "" }));
+            .Select(repo => new RepoStatus
+            {
+                Record = repo,
+                Trouble = _lateness.TroubleOf(repo) ?? "",
+                SiteTrouble = view.SeesAll ? facts.Workers.WhyNotDescribed(repo, now.Nanos) ?? "" : "",
+            }));
         result.Plans.AddRange(Table.Plans.Values.Where(plan => targets.Exists(plan) && IsSeen(plan, view))
             .Select(plan => new PlanStatus { Record = plan, Target = SeriesTargets.NameOf(Map, plan) }));
         result.Workers.AddRange(facts.Workers.Alive(now.Nanos).OrderBy(one => one.Host, StringComparer.Ordinal)

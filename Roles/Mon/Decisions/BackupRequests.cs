@@ -21,6 +21,7 @@ internal sealed class BackupRequests
     private readonly SeriesCommands _series;
     private readonly JobGrants _grants;
     private readonly JobSteps _steps;
+    private readonly SiteDescriber _site;
 
     public BackupRequests(MonFacts facts, BackupUpkeep upkeep, SnapshotCommands snapshots, ImageCommands images,
         OwnerCommands owners)
@@ -32,6 +33,7 @@ internal sealed class BackupRequests
         _series = new SeriesCommands(facts, _targets, _lists);
         _grants = new JobGrants(facts, _targets, upkeep.Queue);
         _steps = new JobSteps(facts, _targets, new MirrorSteps(facts, images));
+        _site = new SiteDescriber(facts, _targets);
     }
 
     /// <param name="key">Null = the caller may do everything.</param>
@@ -60,6 +62,9 @@ internal sealed class BackupRequests
                 new MirrorCommands(_facts, _owners, request.MirrorChange, request.ClientInstance, now).Decide(),
             CommandOneofCase.WorkPoll => await _grants.PollAsync(request.WorkPoll, now),
             CommandOneofCase.JobStep => _steps.Decide(request.JobStep, now),
+            CommandOneofCase.Site => await _site.ReadAsync(request.Site, now.WallMillis) is { } part
+                ? MonVerdict.Answer(new ControlReply { SiteResult = part })
+                : MonVerdict.WrongState("the description of the cluster has changed while it was read"),
             _ => null,
         };
 }

@@ -82,6 +82,8 @@ internal sealed class CommandAccess(MonFacts facts)
                 : Refuse(ControlStatus.StatusPermission, $"{client.Name} is a token: it serves 'fastblock join' alone");
         }
         if (HostAccess.Allows(Map, request, client) || IsWorkOnStandby(request, client)) { return null; }
+        bool addsFollowed = request.MirrorChange is { } change && new FollowedPools(facts).Covers(change);
+        if (addsFollowed && client.Has(AuthRight.Work)) { return null; }
         if (_tenants.WhyNotName(request, client) is { } foreign) { return foreign; }
         return WhyNotRight(request, client) ?? _tenants.WhyNot(request, client);
     }

@@ -31,6 +31,10 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         int most = (int)Math.Min(request.MaxJobs, BackupLimits.JobsOfWorker);
         SeenWorker worker = new(instance, request.Host, most, now.Nanos);
         foreach (JobProgress listed in most > 0 ? request.Running : []) { Keep(worker, listed, now.Nanos); }
+        foreach (SiteStatus status in request.Described.Where(one => Table.Repos.ContainsKey(one.Repo)))
+        {
+            worker.Described[status.Repo] = WorkerInput.Cut(status.Trouble);
+        }
         if (!facts.Workers.TryNote(worker))
         {
             return Refuse(ControlStatus.StatusFailed,
@@ -47,6 +51,8 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
         }
         result.Valid.AddRange(worker.Jobs.Values.Select(job =>
             new JobProgress(job.Progress) { BytesPerSecond = RateOf(job, now.Nanos), Awaited = IsAwaited(job) }));
+        result.Describe.AddRange(Table.Repos.Values.Where(repo => worker.Serves(repo)
+            && (facts.Workers.DescriberOf(repo, now.Nanos) ?? worker).Instance == instance));
         return Do(changes, new ControlReply { WorkPollResult = result });
     }
 

@@ -30,6 +30,8 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
         MonVerdict verdict = request.Change switch
         {
             MirrorChange.Add => WhyNotFollow() ?? WhyNotSettings() ?? Add(),
+            MirrorChange.Follow => FollowPool(),
+            MirrorChange.Unfollow => new FollowedPools(facts).Unfollow(request.Repo, request.Mirror?.Pool ?? ""),
             MirrorChange.Remove when request.Force => End.Abandon(request, series),
             _ when series is null => Refuse(ControlStatus.StatusNotFound,
                 "there is no such mirror: 'fastblock mirror ls' lists them"),
@@ -63,6 +65,17 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
         }
         if (SeriesCommands.WhyNoRoom(facts) is { } full) { return full; }
         return Follow(new SeriesWriter(facts, _changes).New(request.Repo, image: 0, group: 0, now.WallMillis));
+    }
+
+    private MonVerdict FollowPool()
+    {
+        if (request.Mirror is not { BytesPerSecond: >= 0 } mirror || !Names.IsValid(mirror.Site))
+        {
+            return Invalid($"a mirror needs the name of its site: {Names.Rule}");
+        }
+        FollowedPool pool =
+            new() { Cluster = request.Cluster, Name = mirror.Name, Mirror = new(Settings()) { Name = "" } };
+        return new FollowedPools(facts).Follow(request.Repo, pool);
     }
 
     private MonVerdict Demote(SeriesRecord series)

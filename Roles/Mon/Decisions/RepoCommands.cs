@@ -49,6 +49,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
             Host = given.Host,
             Version = facts.Store.Revision + 1,
             Moved = old is not null && Moves(old, given, access) ? facts.Store.Revision + 1 : old?.Moved ?? 0,
+            Followed = { old?.Followed ?? [] },
         };
         MonChanges changes = BeginChange(facts.Store);
         changes.Put(BackupKeys.Repo(repo.Id), repo.ToByteArray());
@@ -71,6 +72,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
         {
             return InUse($"the plan of {SeriesTargets.NameOf(facts.Map, plan)}");
         }
+        if (repo.Followed is [{ } pool, ..]) { return InUse($"the mirror of pool {MirrorRules.PoolOf(pool)}"); }
         foreach (SeriesRecord series in Table.Series.Values)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
@@ -101,8 +103,8 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
 
     private MonVerdict? WhyNotSame(RepoRecord old, RepoAccess access) =>
         old.Uuid != access.Uuid ? Differs($"another repository is called {old.Name} already: choose another name")
-        : AccessOf(old) is { } known && known.Key != access.Key
-            ? Differs($"repository {old.Name} has another key, and only that one opens its backups") : null;
+        : AccessOf(old) is { } known && !RepoKeys.Continues(access, known)
+            ? Differs($"repository {old.Name} has another key, and only that one opens all its backups") : null;
 
     private MonVerdict? WhyNotNew(RepoRecord given, long nowNanos)
     {
@@ -125,6 +127,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
     private static string? WhyWrong(RepoRecord repo, RepoAccess access) =>
         !Names.IsValid(repo.Name) ? $"that is not a name for a repository: {Names.Rule}"
         : repo.Uuid.Length != UuidLength || repo.Uuid != access.Uuid || access.Key.Length is not (0 or KeyLength)
+            || access.FormerKeys.Any(former => former.Length != KeyLength || access.Key.IsEmpty)
             ? "the uuid or the key of the repository makes no sense"
         : !WorkerInput.IsName(repo.Location) || !WorkerInput.IsName(repo.Host)
             || repo.Host.Length > BackupLimits.HostChars

@@ -38,7 +38,8 @@ internal sealed class BackupEvents(MonStore store, ControlRequest? request, List
 
     private void OfRepo(ulong id, byte[]? value) => events.Add(new NewEvent(EventRing.Admin, "REPO_CHANGED",
         value is null ? $"{RepoOf(id)} was removed"
-        : Table.Repos.ContainsKey(id) ? $"{RepoOf(id)} has a new address or new credentials"
+        : request?.MirrorChange is not null ? $"the pools that are mirrored from {RepoOf(id)} have changed"
+        : Table.Repos.ContainsKey(id) ? $"{RepoOf(id)} has a new address, new credentials or a new key"
         : $"repository {RepoRecord.Parser.ParseFrom(value).Name} was added"));
 
     private void OfPlan(ulong id, byte[]? value)

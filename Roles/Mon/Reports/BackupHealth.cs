@@ -120,7 +120,11 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
             Add(HealthCode.RepoFailing,
                 $"repository {repo.Name}{(IsSeen(series) ? $": {failed?.Trouble ?? series.State.Warning}" : "")}");
         }
-        if (_needed.Contains(repo.Id) && facts.Workers.HasHeardAll(now.Nanos)
+        else if (facts.Workers.WhyNotDescribed(repo, now.Nanos) is { } why)
+        {
+            Add(HealthCode.RepoFailing, $"repository {repo.Name}{(view.SeesAll ? $": {why}" : "")}");
+        }
+        if ((_needed.Contains(repo.Id) || repo.Followed.Count > 0) && facts.Workers.HasHeardAll(now.Nanos)
             && !facts.Workers.Alive(now.Nanos).Any(worker => worker.Serves(repo)))
         {
             Add(HealthCode.NoWorker, $"repository {repo.Name}{(repo.Host.Length > 0 ? $", on {repo.Host}" : "")}");

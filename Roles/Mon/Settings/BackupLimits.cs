@@ -36,4 +36,7 @@ internal static class BackupLimits
 
     /// <summary>Records after which a transaction of the upkeep ends. One of a series may have 32 KiB.</summary>
     public const int UpkeepRecords = 100;
+
+    /// <summary>Pools that are mirrored from one repository. Each job's order has their list.</summary>
+    public const int FollowedPools = 128;
 }

@@ -15,6 +15,9 @@ internal sealed record SeenWorker(Guid Instance, string Host, int MaxJobs, long 
     /// <summary>The time at which a job of it has last failed; null = one has succeeded since.</summary>
     public long? FailedNanos { get; set; }
 
+    /// <summary>By repository: the trouble of its last round with the description there; empty = none.</summary>
+    public SortedDictionary<ulong, string> Described { get; } = [];
+
     public bool Serves(RepoRecord repo) =>
         repo.Host.Length == 0 || repo.Host.Equals(Host, StringComparison.OrdinalIgnoreCase);
 

@@ -53,6 +53,16 @@ internal sealed class WorkersSeen(MonFacts facts)
         bool IsDoubted(SeenWorker one) => nowNanos - one.FailedNanos < 2 * times.LongestPauseNanos;
     }
 
+    /// <summary>Finds the worker that keeps the cluster's description in a repository. While none succeeds, all try.
+    /// </summary>
+    public SeenWorker? DescriberOf(RepoRecord repo, long nowNanos) => Alive(nowNanos)
+        .FirstOrDefault(worker => worker.Serves(repo) && worker.Described.GetValueOrDefault(repo.Id) is "");
+
+    /// <returns>Null unless the workers that have tried to keep the description there have all failed.</returns>
+    public string? WhyNotDescribed(RepoRecord repo, long nowNanos) => DescriberOf(repo, nowNanos) is not null ? null
+        : Alive(nowNanos).Where(worker => worker.Serves(repo))
+            .Select(worker => worker.Described.GetValueOrDefault(repo.Id)).FirstOrDefault(why => why is not null);
+
     /// <returns>False if there are too many workers.</returns>
     public bool TryNote(SeenWorker worker)
     {

@@ -139,6 +139,7 @@ internal static class RequestRules
         Case.SeriesSnapshot => new(Right.Backup, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
         Case.MirrorChange => new(Right.Admin, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.WorkPoll => new(Right.Work, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
+        Case.Site => new(Right.Work, By.Leader, Needs.None, TakesId: false, ListsPeers: false),
         Case.JobStep => new(Right.Work, By.Leader, Needs.None, TakesId: true, ListsPeers: false),
 
         Case.ImageUsage => new(Right.Read, By.Osd, Needs.None, TakesId: false, ListsPeers: false),

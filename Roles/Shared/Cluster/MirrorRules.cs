@@ -52,4 +52,7 @@ internal static class MirrorRules
         SeriesRole.Promoting => "promoting",
         _ => "unknown",
     };
+
+    /// <summary>Returns the pool of this cluster that gets the standbys of a followed one.</summary>
+    public static string PoolOf(FollowedPool pool) => pool.Mirror.Pool.Length > 0 ? pool.Mirror.Pool : pool.Name;
 }

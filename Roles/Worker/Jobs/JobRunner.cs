@@ -20,6 +20,7 @@ internal sealed class JobRunner(WorkerContext context)
     private readonly List<Job> _jobs = [];
     private readonly OpenRepos _repos = new(context);
     private readonly ReactorSignal<bool> _wake = new();
+    private List<SiteKeeper> _keepers = [];
     private ControlStatus _lastPoll;
     private bool _isStopping;
 
@@ -69,6 +70,7 @@ internal sealed class JobRunner(WorkerContext context)
             Host = context.Host,
             MaxJobs = (uint)maxJobs,
             Running = { jobs.Select(job => job.Progress) },
+            Described = { _keepers.Select(keeper => keeper.Status).OfType<SiteStatus>() },
         },
     };
 
@@ -87,6 +89,9 @@ internal sealed class JobRunner(WorkerContext context)
             else { job.Stop("the monitors have withdrawn the job"); }
         }
         added.ForEach(job => RunAsync(job).Start());
+        _keepers = [.. result.Describe.Select(repo =>
+            _keepers.Find(keeper => keeper.Record.Equals(repo)) ?? new SiteKeeper(context, _repos, repo))];
+        _keepers.ForEach(keeper => keeper.RunIfDue());
     }
 
     private async ReactorTask RunAsync(Job job)
@@ -94,7 +99,7 @@ internal sealed class JobRunner(WorkerContext context)
         try
         {
             await job.CatchUpAsync();
-            await _repos.UseAsync(job.Order, repo => job.Order.Kind switch
+            await _repos.UseAsync(job.Order.Repo, job.Order.Rules, repo => job.Order.Kind switch
             {
                 JobKind.Backup => new BackupJob(job, repo).RunAsync(),
                 JobKind.Verify => VerifyJob.RunAsync(job, repo.Repo),

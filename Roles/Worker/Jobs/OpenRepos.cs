@@ -14,14 +14,15 @@ internal sealed class OpenRepos(WorkerContext context)
 {
     private readonly List<OpenRepo> _open = [];
 
-    /// <summary>Keeps the repository of an order open during its job.</summary>
-    public async ReactorTask UseAsync(JobOrder order, Func<OpenRepo, ReactorTask> job)
+    /// <summary>Keeps a repository open during a job.</summary>
+    /// <param name="rules">Of the job's plan; null = it has none.</param>
+    public async ReactorTask UseAsync(RepoRecord record, PlanRules? rules, Func<OpenRepo, ReactorTask> job)
     {
-        OpenRepo open = Find(order.Repo) ?? await AddAsync(order.Repo);
+        OpenRepo open = Find(record) ?? await AddAsync(record);
         open.Users++;
         try
         {
-            await ProbeAsync(open, order.Rules);
+            await ProbeAsync(open, rules);
             await job(open);
         }
         finally { open.Users--; }

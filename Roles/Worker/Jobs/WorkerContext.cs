@@ -39,6 +39,12 @@ internal sealed record WorkerContext(MonClient Mon, OsdLinks Links, Log Log, Fun
     /// <summary>Age at which an unchanged image gets a new backup, which notices if files have vanished.</summary>
     public long RenewMillis { get; init; } = 86_400_000;
 
+    /// <summary>Least pause between two looks at the cluster's description, and at those of followed ones.</summary>
+    public long DescribeNanos { get; init; } = 5 * Units.NanosPerSecond;
+
+    /// <summary>Age at which an unchanged description is read back, which notices if it is lost.</summary>
+    public long DescriptionCheckNanos { get; init; } = 3600 * Units.NanosPerSecond;
+
     public long CheckpointNanos { get; init; } = 60 * Units.NanosPerSecond;
 
     /// <summary>Time after which a verification makes way for other jobs.</summary>

@@ -27,6 +27,8 @@ public sealed class BackupRig : IDisposable
 
     internal CommandResult Try(string script) => Shell.Run("bash", Arguments(script));
 
+    internal Process Start(string script) => Shell.Start("bash", Arguments(script));
+
     /// <summary>Runs lines that must all succeed, and returns their output.</summary>
     internal string Run(string script) => Try(script).Ok().Output;
 

@@ -130,6 +130,39 @@ public sealed class MirrorTests
         Assert.Equal(0, a.Try("fastblock mirror ls --json").Json().GetArrayLength());
     }
 
+    [Fact]
+    public void A_pool_switches_and_back_and_new_volumes_follow_at_both_sites()
+    {
+        using BackupRig a = new(), b = new();
+        a.Run("""
+            fastblock image create vol/x --size 1M; fastblock repo add safe $PWD/safe --out safe.repo
+            fastblock backup plan add vol --every 10s --keep last=9; fastblock backup now vol/x
+            """);
+        b.Run($"fastblock repo add safe --from {a.PathOf("safe.repo")}");
+        Shell.Until("the description", () => b.Try("fastblock mirror add vol --from safe --site lyon").Code == 0);
+        b.Try("fastblock repo rm safe").Refused(5, "the mirror of pool vol");
+        a.Run($"fastblock image create vol/y --size 1M; {Write}");
+        a.Try("fastblock mirror demote vol").Refused(5, "vol/y");
+        UntilFollowed(a, volumes: 2);
+        string sums = SumOf(a, "vol/$x");
+        a.Run("fastblock mirror demote vol --site paris");
+        Assert.Equal(2, b.Try("fastblock mirror promote vol --json").Json().GetProperty("volumes").GetArrayLength());
+        Assert.Equal(sums, SumOf(b, "vol/$x"));
+        Assert.Matches("^KIND.*\npool +vol .* last=9 .*\n$", b.Run("fastblock backup plan ls"));
+
+        b.Run($"fastblock image create vol/z --size 1M; {Write}");
+        UntilFollowed(b, volumes: 3);
+        sums = SumOf(b, "vol/$x");
+        b.Run("fastblock mirror demote vol");
+        a.Run("fastblock mirror promote vol; fastblock image export vol/z z.raw");
+        Assert.Equal(sums, SumOf(a, "vol/$x"));
+        b.Run("fastblock mirror test vol; fastblock image info vol/try-z; fastblock mirror rm vol");
+        Assert.Equal(0, b.Try("fastblock mirror ls --json").Json().GetArrayLength());
+    }
+
+    private static void UntilFollowed(BackupRig primary, int volumes) => Shell.Until("all standbys to report",
+        () => primary.Try("fastblock mirror ls | grep -c 'primary .* followed by'").Output == $"{volumes}\n");
+
     private static void UntilFollows(BackupRig site) =>
         Shell.Until("the standby to follow", () => site.Try("fastblock mirror ls | grep 'standby .* ok$'").Code == 0);
 

@@ -6,6 +6,7 @@
 
 Needs a repository in a folder, and the Debian packages python3-cryptography and zstd.
 """
+import contextlib
 import hashlib
 import hmac
 import re
@@ -17,6 +18,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
@@ -79,14 +81,15 @@ class Repository:
         self.top = Path(settings["folder"])
         self.uuid = bytes.fromhex(settings["uuid"].replace("-", ""))
         self.key = bytes.fromhex(settings.get("key", ""))
+        self.keys = [*map(bytes.fromhex, settings.get("former_keys", "").split()), self.key]
         check = self.derive("check")[:16].hex() if self.key else "none"
         text = f"fastblock backup repository\nformat 1\nid {self.uuid.hex()}\nkey {check}\n"
         lines, _, checksum = (self.top / "repository").read_text().rpartition("sum ")
         require(hmac.digest(b"repository", lines.encode(), "sha256").hex() + "\n" == checksum, "repository")
         require(lines.startswith(text), "the format, the uuid or the key")
 
-    def derive(self, text: str) -> bytes:
-        middle = hmac.digest(self.uuid, self.key or bytes(32), "sha256")
+    def derive(self, text: str, key: bytes = b"") -> bytes:
+        middle = hmac.digest(self.uuid, key or self.keys[0] or bytes(32), "sha256")
         return hmac.digest(middle, f"fastblock backup {text}\x01".encode(), "sha256")
 
     def names(self, folder: str, prefix: str, *digits: int) -> list[str]:
@@ -96,8 +99,14 @@ class Repository:
     def expand(self, path: str, offset: int, blob: bytes, version: int = 1) -> bytes:
         if self.key:
             text = f"file {path}" if version == 1 else f"format {version} file {path}"
-            blob = AESGCM(self.derive(text)).decrypt(offset.to_bytes(12, "little"), blob, None)
+            blob = self.unseal(text, offset, blob)
         return subprocess.check_output(["zstd", "-dq"], input=blob)
+
+    def unseal(self, text: str, offset: int, blob: bytes) -> bytes:
+        for key in self.keys:
+            with contextlib.suppress(InvalidTag):
+                return AESGCM(self.derive(text, key)).decrypt(offset.to_bytes(12, "little"), blob, None)
+        sys.exit(f"no key opens the {text}")
 
     def document(self, path: str) -> Message:
         data = (self.top / path).read_bytes()

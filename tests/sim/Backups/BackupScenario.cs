@@ -42,6 +42,7 @@ internal sealed class BackupScenario(SimWorld world) : RepoScenario(world)
         Site.Guests.ForEach(Settle);
         AwaitOnlyBases(Site);
         if (Any(true, false, false, false)) { Site.Guests.ForEach(Remove); }
+        AwaitDescription(Site);
         CheckContents();
     }
 

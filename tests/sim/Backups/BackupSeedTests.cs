@@ -31,6 +31,7 @@ public sealed class BackupSeedTests
     [InlineData("backups", SabotageKind.PinsIgnored, "pinned")]
     [InlineData("backups", SabotageKind.HolesNotZeroed, "wrong data")]
     [InlineData("backups", SabotageKind.LateJobAccepted, "head|given up")]
+    [InlineData("backups", SabotageKind.DescriptionNotReadBack, "lost description")]
     // The OSDs refuse such a diff, too, so no backup ends.
     [InlineData("backups", SabotageKind.UnsafeBaseUsed, "is damaged", BackupScenario.LosesOsd, BackupScenario.Kinds)]
     [InlineData("sites", SabotageKind.PromoteHalfGroup, "wrong data", 2UL, 2UL)]

@@ -178,6 +178,29 @@ internal abstract class RepoScenario : Scenario
         .SelectMany(site.Watch.HeldOf).FirstOrDefault(held => !site.Watch.Series.Values.Any(series =>
             series.Base?.Id == held.Id && series.Base.Images.Contains(held.Image)))?.Name);
 
+    /// <summary>Requires the stored description to name the site's present images and folders, also after its loss.
+    /// </summary>
+    protected void AwaitDescription(Site site)
+    {
+        string folder = $"sites/{SeriesFolder.SiteOf(site.ClusterUuid):x16}/";
+        Until("the description is current", WhyStale);
+        if (!Any(true, false)) { return; }
+        Store.Lose(Store.Under(folder).Last());
+        Until("the lost description is written again", WhyStale);
+
+        string? WhyStale()
+        {
+            if (Store.Under(folder).LastOrDefault() is not { } path) { return "there is none"; }
+            SiteDescription stored =
+                SiteDescription.Parser.ParseFrom(Envelope.Open(Access, path, Store.Files[path].Bytes.ToArray()));
+            bool hasImages = stored.Images.Select(image => (image.Id, image.Name)).SequenceEqual(site.Watch.Store.Map
+                .Images.Where(image => image.IsNamed).Select(image => (image.Id.Value, image.Name)));
+            bool hasFolders = stored.Series.Select(series => (series.Folder, series.Role))
+                .SequenceEqual(site.Watch.Store.Backups.Series.Values.Select(series => (series.Folder, series.Role)));
+            return hasImages && hasFolders ? null : $"{path} has {stored}";
+        }
+    }
+
     private void OnFileChanged(string path)
     {
         if (path.Split('/') is not [SeriesFolder.Parent, string folder, string file]) { return; }

@@ -38,6 +38,8 @@ internal sealed class WorkerNode(RepoScenario scenario, Site site, int number) :
             PollNanos = 150 * Units.NanosPerMilli,
             TimeoutNanos = 3 * Units.NanosPerSecond,
             ProbeNanos = Units.NanosPerSecond,
+            DescribeNanos = 300 * Units.NanosPerMilli,
+            DescriptionCheckNanos = 2 * Units.NanosPerSecond,
             CheckpointNanos = Units.NanosPerMilli << _world.Prng.Below(8),
             SliceNanos = (20 * Units.NanosPerMilli) << _world.Prng.Below(5),
         });

@@ -148,6 +148,9 @@ internal sealed class CopyRun
     public ReactorTask<CopyImage> OpenAsync(ImageSpec spec, ImageId id, ImageOpenMode mode, IImageKeys? keys,
         ulong snapshot = 0) => _images.OpenAsync(spec, id, snapshot, mode, _session.ImageOptions with { Keys = keys });
 
+    /// <summary>Closes an image before the command ends.</summary>
+    public ReactorTask CloseAsync(CopyImage image) => _images.CloseAsync(image);
+
     /// <summary>Runs the copier with the rate and the progress that the command line asks for.</summary>
     /// <returns>Bytes of data.</returns>
     public async ReactorTask<long> CopyAsync(ICopySource source, Func<CopyBatch, ReactorTask> write,

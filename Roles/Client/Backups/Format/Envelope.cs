@@ -35,12 +35,12 @@ internal static class Envelope
     }
 
     public static ReadOnlyMemory<byte> Seal(RepoAccess repo, string path, ReadOnlySpan<byte> plain,
-        uint version = Version)
+        uint version = Version, int maxBytes = FormatRules.MaxDocumentBytes)
     {
-        if (plain.Length > FormatRules.MaxDocumentBytes)
+        if (plain.Length > maxBytes)
         {
             throw new OperatorException(ExitCode.Failed, $"{path} would exceed the limit of "
-                + $"{SizeText.Format(FormatRules.MaxDocumentBytes)}: keep fewer backups, or use smaller groups");
+                + $"{SizeText.Format(maxBytes)}: keep fewer backups, or use smaller groups");
         }
         byte[] file = new byte[MostFileBytes(plain.Length)];
         HeaderOf(plain.Length, version).CopyTo(file, 0);
@@ -53,7 +53,8 @@ internal static class Envelope
 
     /// <param name="file">Is overwritten.</param>
     /// <exception cref="OperatorException">The file is damaged, or has a newer format.</exception>
-    public static byte[] Open(RepoAccess repo, string path, Span<byte> file)
+    public static byte[] Open(RepoAccess repo, string path, Span<byte> file,
+        int maxBytes = FormatRules.MaxDocumentBytes)
     {
         if (file.Length < HeaderBytes + Blobs.HashBytes || !file.StartsWith(Magic))
         {
@@ -65,7 +66,7 @@ internal static class Envelope
         if (version > SectorsVersion) { throw Newer($"the repository's file {path}", version); }
 
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(body[LengthAt..]);
-        byte[] plain = new byte[Math.Min(length, FormatRules.MaxDocumentBytes)];
+        byte[] plain = new byte[Math.Min(length, (uint)maxBytes)];
         FileCipher cipher = new(repo, path, version);
         return version >= Version && cipher.Open(HeaderBytes, body[HeaderBytes..], plain) == length
             ? plain : throw new DamageException(path, "forged, or encrypted with another key");

@@ -14,6 +14,9 @@ internal static class FormatRules
 
     public const int MaxDocumentBytes = (int)(16 * Units.MiB), MaxPackBytes = (int)(64 * Units.MiB);
 
+    /// <summary>Room for a cluster with the most images and series.</summary>
+    public const int MaxDescriptionBytes = (int)(48 * Units.MiB);
+
     /// <summary>Twice what a zone takes in which every other block has data.</summary>
     public const int MaxIndexBytes = (int)(2 * Units.MiB);
 
@@ -45,6 +48,8 @@ internal static class FormatRules
     public static bool IsValid(StandbyMarker marker) =>
         marker.Site is { Cluster.Length: 16, Name.Length: <= ClusterLimits.MaxTextChars }
         && !marker.Site.Name.Any(char.IsControl);
+
+    public static bool IsTime(long millis) => millis is >= 0 and <= MaxMillis;
 
     public static bool IsValid(StandbyReport report) =>
         report is { AppliedMs: >= 0 and <= MaxMillis, SinceMs: > 0 and <= MaxMillis }

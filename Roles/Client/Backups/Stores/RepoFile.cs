@@ -1,5 +1,6 @@
 using System;
 using System.Globalization;
+using System.Linq;
 using System.Text;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
@@ -31,6 +32,8 @@ internal static class RepoFile
         + $"# Keep it secret, and keep a copy outside the cluster.\nformat = {Format}\n"
         + Line("uuid", access.Uuid.Length == 16 ? new Guid(access.Uuid.Span, bigEndian: true).ToString() : "")
         + Line("key", Convert.ToHexStringLower(access.Key.Span), "No backup can be decrypted without this key.")
+        + Line("former_keys", string.Join(' ', access.FormerKeys.Select(key => Convert.ToHexStringLower(key.Span))),
+            "Older backups need these, too.")
         + Line("folder", access.Folder, "Change this if the repository is mounted elsewhere.")
         + Line("endpoint", access.Endpoint, "Change these if the repository moves.")
         + Line("bucket", access.Bucket) + Line("prefix", access.Prefix) + Line("region", access.Region)
@@ -75,6 +78,8 @@ internal static class RepoFile
         return access.Uuid.IsEmpty ? "the uuid is missing" : ObjectStores.WhyInvalid(access);
     }
 
+    private static bool IsKey(string text) => text.Length == 2 * KeyBytes && text.All(char.IsAsciiHexDigit);
+
     private static string? Set(RepoAccess access, string name, TomlNode node)
     {
         string text = (node as TomlScalar)?.Text ?? "";
@@ -85,10 +90,13 @@ internal static class RepoFile
                 return node.Kind is TomlKind.Boolean ? null : "virtual_host must be true or false";
             case "uuid" when Guid.TryParse(text, out Guid uuid): access.Uuid = UuidBytes.ToBytes(uuid); break;
             case "uuid": return "the uuid must have 32 hexadecimal digits, in quotes";
-            case "key" when text.Length == 2 * KeyBytes && Array.TrueForAll(text.ToCharArray(), char.IsAsciiHexDigit):
-                access.Key = ByteString.CopyFrom(Convert.FromHexString(text));
-                break;
+            case "key" when IsKey(text): access.Key = ByteString.CopyFrom(Convert.FromHexString(text)); break;
             case "key": return $"the key must have {2 * KeyBytes} hexadecimal digits, in quotes";
+            case "former_keys" when text.Split(' ').All(IsKey):
+                access.FormerKeys.AddRange(
+                    text.Split(' ').Select(key => ByteString.CopyFrom(Convert.FromHexString(key))));
+                break;
+            case "former_keys": return $"each former key must have {2 * KeyBytes} hexadecimal digits, in one text";
             case "folder": access.Folder = text; break;
             case "endpoint": access.Endpoint = text; break;
             case "bucket": access.Bucket = text; break;
@@ -99,8 +107,8 @@ internal static class RepoFile
             case "session_token": access.SessionToken = text; break;
             case "ca": access.Ca = text; break;
             default:
-                return "unknown setting. The known ones are format, uuid, key, folder, endpoint, bucket, prefix, "
-                    + "region, virtual_host, access_key, secret_key, session_token and ca";
+                return "unknown setting. The known ones are format, uuid, key, former_keys, folder, endpoint, bucket, "
+                    + "prefix, region, virtual_host, access_key, secret_key, session_token and ca";
         }
         return node.Kind is TomlKind.Text ? null : $"{name} must be a text in quotes";
     }

@@ -1,0 +1,109 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Text.Json;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Backups;
+
+/// <summary>What the restore of a pool or a site will do, and what it cannot. A refused step stops no other.</summary>
+internal sealed class SitePlan(CopyRun run)
+{
+    /// <summary>Names of one kind that the text shows. JSON has all.</summary>
+    private const int MaxNamed = 8;
+
+    /// <summary>The kind of step that is always shown in full.</summary>
+    public const string Privileged = "clients with rights to the whole cluster";
+
+    private readonly List<(string Kind, string Name, Func<ReactorTask> Run)> _steps = [];
+
+    /// <summary>What was not restored although it should be. The command then fails.</summary>
+    public List<string> Failures { get; } = [];
+
+    /// <summary>What the operator has to know or do.</summary>
+    public List<string> Notes { get; } = [];
+
+    /// <summary>Images that lived, and have no backup in this repository.</summary>
+    public List<string> Unprotected { get; } = [];
+
+    /// <summary>Images whose names are taken, as by an earlier run.</summary>
+    public List<string> Kept { get; } = [];
+
+    public bool IsEmpty => !Shown.Any();
+
+    private IEnumerable<(string Kind, string Name)> Shown =>
+        _steps.Where(step => step.Kind.Length > 0).Select(step => (step.Kind, step.Name)).Distinct();
+
+    /// <param name="kind">In the plural. Steps run in the order in which they are added.</param>
+    public void Add(string kind, string name, Func<ReactorTask> step) => _steps.Add((kind, name, step));
+
+    /// <summary>Adds a step that is one request. It is made when its turn comes, since it may name new ids.</summary>
+    public void Ask(string kind, string name, Func<ControlRequest> request) =>
+        Add(kind, name, async () => _ = await run.Calls.AskAsync(request(), "refused"));
+
+    /// <summary>Adds a step that only reads, and is not shown.</summary>
+    public void Refresh(Func<ReactorTask> step) => Add("", "", step);
+
+    public void Fail(string text) => Failures.Add(text);
+
+    public async ReactorTask RunAsync()
+    {
+        foreach ((string kind, string name, Func<ReactorTask> step) in _steps)
+        {
+            await TryAsync($"{kind}: {name}", step);
+        }
+    }
+
+    /// <summary>Notes a refusal. Without an answer, the outcome is unknown, and the command has to be
+    /// repeated.</summary>
+    public async ReactorTask TryAsync(string subject, Func<ReactorTask> step)
+    {
+        try { await step(); }
+        catch (OperatorException error) when (error.Code is not (ExitCode.Timeout or ExitCode.NoConnection))
+        {
+            Fail($"{subject}: {error.Message}");
+        }
+    }
+
+    public void WriteText(TextWriter output)
+    {
+        foreach (IGrouping<string, string> kind in Shown.GroupBy(step => step.Kind, step => step.Name))
+        {
+            WriteNames(output, kind.Key, [.. kind]);
+        }
+        WriteNames(output, "images that exist, and stay as they are", Kept);
+        WriteNames(output, "images without a backup in this repository", Unprotected);
+        Notes.ForEach(note => output.WriteLine($"  note: {note}"));
+        Failures.ForEach(failure => output.WriteLine($"  cannot be restored: {failure}"));
+    }
+
+    public void WriteFields(Utf8JsonWriter json)
+    {
+        json.WriteStartArray("steps");
+        foreach ((string kind, string name) in Shown)
+        {
+            json.WriteStartObject();
+            json.WriteString("kind", kind);
+            json.WriteString("name", name);
+            json.WriteEndObject();
+        }
+        json.WriteEndArray();
+        CommandOutput.WriteStrings(json, "kept", Kept);
+        CommandOutput.WriteStrings(json, "without_backup", Unprotected);
+        CommandOutput.WriteStrings(json, "notes", Notes);
+        CommandOutput.WriteStrings(json, "failures", Failures);
+    }
+
+    private static void WriteNames(TextWriter output, string kind, List<string> names)
+    {
+        if (names.Count == 0) { return; }
+        int shown = kind == Privileged ? names.Count : Math.Min(names.Count, MaxNamed);
+        string more = shown < names.Count ? $", and {names.Count - shown} more" : "";
+        output.WriteLine($"  {kind}: {string.Join(", ", names.Take(shown))}{more}");
+    }
+}

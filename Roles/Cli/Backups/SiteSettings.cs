@@ -1,0 +1,223 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Client.Sites;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Backups;
+
+/// <summary>Plans the pools, groups, schedules, plans and mirrors of a restore. It adds what is missing, and changes no
+/// setting that this cluster has.</summary>
+internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan plan)
+{
+    private SiteView Site => targets.Site;
+
+    /// <param name="neededBytes">What the restored images of the pool take, and their sizes.</param>
+    public void AddPool(PoolRecord pool, (long Data, long Sizes) neededBytes)
+    {
+        string name = targets.Local(pool.Name);
+        _ = targets.Map.TryGetPool(name, out PoolInfo? old);
+        if (old is null) { AddCreation(pool, name); }
+        else if ((old.Replicas, (int)old.FailureDomain, old.DeviceClass)
+            != ((int)pool.Replicas, (int)pool.FailureDomain, pool.DeviceClass))
+        {
+            plan.Notes.Add($"pool {name} exists, and keeps its other replicas, failure domain or class");
+        }
+        // The settings of a pool in use are its operator's.
+        if (old is not null && HasFinishedImages(old)) { return; }
+        const string Kind = "settings of pools";
+        if (pool.GraceMs != (old?.GraceMillis ?? -1) || pool.MaxLockMs != old!.MaxLockMillis)
+        {
+            plan.Ask(Kind, name,
+                () => new() { PoolKeep = new() { Name = name, GraceMs = pool.GraceMs, MaxLockMs = pool.MaxLockMs } });
+        }
+        if (pool.Bands != old?.HasBands)
+        {
+            plan.Ask(Kind, name, () => new() { PoolSet = new() { Name = name, Bands = pool.Bands } });
+        }
+        if (pool.Limits.Count > 0 && !IoLimits.Read(pool.Limits).IsSame(old?.Limits ?? IoLimits.None))
+        {
+            plan.Ask(Kind, name, () => new() { PoolLimit = new() { Pool = name, Set = { pool.Limits } } });
+        }
+        PoolQuotaRequest quota = new()
+        {
+            Name = name,
+            MaxUsedBytes = Fit(pool.MaxUsedBytes, neededBytes.Data + (neededBytes.Data / 8), name, "--max-used"),
+            MaxProvisionedBytes = Fit(pool.MaxProvisionedBytes, neededBytes.Sizes, name, "--max-provisioned"),
+        };
+        bool hasQuota = old is { MaxUsedBytes: > 0 } or { MaxProvisionedBytes: > 0 };
+        if (!hasQuota && quota is not { MaxUsedBytes: 0, MaxProvisionedBytes: 0 })
+        {
+            plan.Ask(Kind, name, () => new() { PoolQuota = quota });
+        }
+        if (pool.TenantPerMille > 0 && old is not { IsTenant: true })
+        {
+            plan.Ask(Kind, name, () => new() { PoolTenant = new() { Name = name, PerMille = pool.TenantPerMille } });
+        }
+    }
+
+    public void AddLimits()
+    {
+        foreach (SiteImage image in Site.Description.Images.Where(one => one.Limits.Count > 0))
+        {
+            if (!targets.Open.Contains(image.Id)) { continue; }
+            ImageSpec name = targets.Local(Site.NameOf(image));
+            plan.Ask("limits of images", $"{name}",
+                () => new() { ImageLimit = new() { Pool = name.Pool, Image = name.Image, Set = { image.Limits } } });
+        }
+    }
+
+    /// <returns>The described groups that will exist.</returns>
+    public HashSet<ulong> AddGroups()
+    {
+        HashSet<ulong> groups = [];
+        foreach (ImageGroupRecord group in Site.Description.Groups)
+        {
+            if (Site.NameOf(image: 0, group.Id) is not { } name || !targets.Covers(name.Pool)) { continue; }
+            List<ulong> open = [.. group.Images.Where(targets.Open.Contains)];
+            bool isNeeded = open.Count > 0 || (group.Images.Count == 0 && targets.FindGroup(name) is null);
+            if (isNeeded || targets.FindGroup(name) is not null) { _ = groups.Add(group.Id); }
+            if (isNeeded) { plan.Add("groups", $"{targets.Local(name)}", () => JoinAsync(name, open)); }
+        }
+        return groups;
+    }
+
+    public async ReactorTask AddSchedulesAsync(Func<ulong, ulong, bool> willExist)
+    {
+        ControlReply reply = await run.Calls.AskAsync(new() { ScheduleList = new() }, "schedules");
+        HashSet<((uint, ulong, ulong)?, long)> present = [.. reply.ScheduleListResult.Schedules
+            .Select(one => one.Record).Select(one => ((one.Pool, one.Image, one.Group), one.EveryMs))];
+        foreach (ScheduleRecord old in Site.Description.Schedules.Where(one => willExist(one.Image, one.Group)))
+        {
+            if (targets.NameOf(old.Pool, old.Image, old.Group) is not { } name) { continue; }
+            if (present.Contains((targets.Find(old.Pool, old.Image, old.Group), old.EveryMs))) { continue; }
+            plan.Add("schedules", name, async () =>
+            {
+                ScheduleRecord schedule = old.Clone();
+                (schedule.Pool, schedule.Image, schedule.Group) = targets.Require(old.Pool, old.Image, old.Group);
+                _ = await run.Calls.AskAsync(new() { ScheduleChange = new() { Schedule = schedule } }, "refused");
+                if (!old.Paused) { return; }
+                _ = await run.Calls.AskAsync(
+                    new() { SchedulePause = new() { Schedule = schedule, Paused = true } }, "it was not paused");
+            });
+        }
+    }
+
+    /// <param name="setup">As of the start.</param>
+    /// <param name="added">The described repository that this run adds or uses.</param>
+    public void AddPlansAndMirrors(BackupSetupResult setup, RepoRecord? added, List<SeriesStatus> present,
+        Func<ulong, ulong, bool> willExist)
+    {
+        foreach (RepoRecord repo in Site.Description.Repos)
+        {
+            ulong? id = setup.Repos.FirstOrDefault(one => one.Record.Uuid == repo.Uuid)?.Record.Id;
+            if (id is null && repo != added)
+            {
+                plan.Notes.Add($"the cluster also had repository {repo.Name} in {repo.Location}: repeat the command "
+                    + "with its file, for its volumes, plans and mirrors");
+                continue;
+            }
+            HashSet<(uint, ulong, ulong)?> planned = [.. setup.Plans.Select(one => one.Record)
+                .Where(one => one.Repo == id).Select(one => (one.Pool, one.Image, one.Group))];
+            foreach (PlanRecord old in Site.Description.Plans.Where(one => one.Repo == repo.Id))
+            {
+                bool isMissing = !planned.Contains(targets.Find(old.Pool, old.Image, old.Group));
+                if (isMissing && willExist(old.Image, old.Group)) { AddPlan(repo, old); }
+            }
+            AddMirrors(repo, [.. present.Where(one => one.Record.Repo == id).Select(one => one.Record.Lineage)],
+                setup.Repos.FirstOrDefault(one => one.Record.Id == id)?.Record);
+        }
+    }
+
+    private void AddPlan(RepoRecord repo, PlanRecord old)
+    {
+        if (targets.NameOf(old.Pool, old.Image, old.Group) is not { } name) { return; }
+        plan.Add("backup plans", $"{name} to {repo.Name}", async () =>
+        {
+            PlanRecord made = new() { Repo = await IdOfAsync(repo), Rules = old.Rules };
+            (made.Pool, made.Image, made.Group) = targets.Require(old.Pool, old.Image, old.Group);
+            _ = await run.Calls.AskAsync(new() { PlanChange = new() { Plan = made } }, "refused");
+        });
+    }
+
+    private void AddMirrors(RepoRecord repo, HashSet<ulong> lineages, RepoRecord? own)
+    {
+        foreach (SiteSeries series in Site.Description.Series.Where(one => one.Repo == repo.Id))
+        {
+            if (series is not { Role: SeriesRole.Standby, Mirror: { } mirror } || lineages.Contains(series.Lineage)
+                || SeriesFolder.Parse(series.Folder) is not { } folder)
+            {
+                continue;
+            }
+            AddMirror(repo, mirror.Name,
+                new() { Change = MirrorChange.Add, Follow = folder.ToStep(), Mirror = mirror });
+        }
+        foreach (FollowedPool pool in repo.Followed.Except(own?.Followed ?? []))
+        {
+            MirrorRecord mirror = new(pool.Mirror ?? new()) { Name = pool.Name };
+            AddMirror(repo, pool.Name, new() { Change = MirrorChange.Follow, Cluster = pool.Cluster, Mirror = mirror });
+        }
+    }
+
+    private void AddMirror(RepoRecord repo, string name, MirrorChangeRequest request) => plan.Add("mirrors", name,
+        async () =>
+        {
+            request.Repo = await IdOfAsync(repo);
+            _ = await run.Calls.AskAsync(new() { MirrorChange = request }, "refused");
+        });
+
+    private async ReactorTask<ulong> IdOfAsync(RepoRecord described) =>
+        (await BackupQueries.SetupAsync(run.Step())).Repos.FirstOrDefault(one => one.Record.Uuid == described.Uuid)
+            ?.Record.Id ?? throw new OperatorException(ExitCode.NotFound, "its repository was not added");
+
+    private bool HasFinishedImages(PoolInfo pool) =>
+        targets.Map.Images.Any(image => image.Pool == pool.Id && image is { IsNamed: true, Unfinished: null });
+
+    private void AddCreation(PoolRecord pool, string name) => plan.Add("pools", name, async () =>
+    {
+        PoolCreateRequest request = new()
+        {
+            Name = name,
+            Replicas = pool.Replicas,
+            PgCount = pool.PgCount,
+            ObjectBytes = pool.ObjectBytes,
+            FailureDomain = pool.FailureDomain,
+            DeviceClass = pool.DeviceClass,
+        };
+        ControlRequest asked = pool.DeviceClass.Length > 0 ? new() { PoolCreateOfClass = request }
+            : new() { PoolCreate = request };
+        _ = await run.Calls.AskAsync(asked, "refused; make it by hand, and repeat the command");
+    });
+
+    /// <summary>Clones come back flat, and may need more than the quota that they had.</summary>
+    private long Fit(long quota, long neededBytes, string pool, string option)
+    {
+        if (quota == 0 || quota >= neededBytes) { return quota; }
+        long raised = (neededBytes + Units.MiB - 1) / Units.MiB * Units.MiB;
+        plan.Notes.Add($"pool {pool} needs a {option} of {SizeText.Format(raised)}, and had {SizeText.Format(quota)}");
+        return raised;
+    }
+
+    private async ReactorTask JoinAsync(ImageSpec described, List<ulong> members)
+    {
+        (ImageSpec name, ImageGroupRecord? group) = (targets.Local(described), targets.FindGroup(described));
+        IEnumerable<ulong> images = members.Select(id => targets.FindImage(Site.NameOf(Site.Images[id]))?.Id.Value)
+            .OfType<ulong>();
+        GroupChangeRequest request = new()
+        {
+            Pool = name.Pool,
+            Name = name.Image,
+            Change = group is null ? GroupChange.Create : GroupChange.Add,
+            Images = { images.Except(group?.Images ?? []) },
+        };
+        if (group is not null && request.Images.Count == 0) { return; }
+        _ = await run.Calls.AskAsync(new() { GroupChange = request }, "refused");
+    }
+}

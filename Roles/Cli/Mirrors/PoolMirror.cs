@@ -1,0 +1,222 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text.Json;
+using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Backups;
+using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Client.Admin;
+using Fastblock.Roles.Client.Backups;
+using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Client.Restores;
+using Fastblock.Roles.Client.Sites;
+using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
+using Fastblock.Roles.Shared.Errors;
+
+namespace Fastblock.Roles.Cli.Mirrors;
+
+/// <summary>One run of a command about all mirrored volumes of a pool. A volume that fails stops no other.</summary>
+internal sealed class PoolMirror(CopyRun run, string pool)
+{
+    /// <summary>Volumes at once. Most of their time is spent waiting for a worker.</summary>
+    private const int AtOnce = 16;
+
+    private readonly List<(string Text, Action<Utf8JsonWriter> Fields)> _results = [];
+    private readonly List<(string Name, OperatorException Error)> _failures = [];
+
+    private ClusterMap Map => run.Calls.Mon.Map;
+
+    public async ReactorTask AddAsync(string from)
+    {
+        RepoRecord record = BackupQueries.RepoOf(await BackupQueries.SetupAsync(run.Step()), from).Record;
+        FollowedPool? earlier = record.Followed.FirstOrDefault(one => one.Name == pool);
+        MirrorRecord settings = new(MirrorOptions.SettingsOf(run.Parsed, "", earlier?.Mirror)) { Name = "" };
+        List<SeriesStatus> present = await BackupQueries.SeriesAsync(run.Step(), new() { Repo = record.Id });
+        FollowedPool followed = new() { Name = pool, Mirror = settings };
+        List<FollowedVolume> volumes = await WithRepoAsync(from, async repo =>
+        {
+            SiteView primary = await SiteChoice.ChooseAsync(repo, run.Parsed, pool, except: Map.Cluster!.Uuid);
+            followed.Cluster = primary.Description.Cluster;
+            return FollowedVolume.ListNew(repo, primary, followed, [.. present.Select(one => one.Record.Lineage)]);
+        });
+        if (volumes.Select(one => one.WhyNotIn(Map)).FirstOrDefault(why => why is not null) is { } obstacle)
+        {
+            throw new OperatorException(ExitCode.Exists, $"no mirror was added: {obstacle}, or give --pool");
+        }
+        await FollowAsync(record.Id, followed);
+        foreach (FollowedVolume volume in volumes)
+        {
+            ControlReply reply = await run.Calls.TryAsync(new() { MirrorChange = volume.ToRequest(record.Id) });
+            // A worker may have been quicker.
+            if (reply.Status is not ControlStatus.StatusExists) { _ = MonCalls.Accepted(reply, volume.Mirror.Name); }
+            string name = volume.Mirror.Name;
+            _results.Add(($"mirror '{name}' added", json => json.WriteString("name", name)));
+        }
+        Notice.Tell(BackupQueries.WhyNoWorker(await BackupQueries.SetupAsync(run.Step()), record));
+        Finish($"site '{settings.Site}' mirrors each volume of pool '{pool}' that has a plan, also future ones");
+    }
+
+    public async ReactorTask RunAsync(Func<MirrorRun, ReactorTask> body)
+    {
+        await ForEachAsync(await ListAsync(MirrorList.IsMirrored), body);
+        Finish();
+    }
+
+    public async ReactorTask RemoveAsync(Func<MirrorRun, ReactorTask> body)
+    {
+        bool wasFollowed = await UnfollowAsync();
+        await ForEachAsync(await ListAsync(one => one.Record.Role is not SeriesRole.Primary, wasFollowed), body);
+        Finish();
+    }
+
+    public async ReactorTask PromoteAsync(Func<MirrorRun, ReactorTask> body)
+    {
+        List<SeriesStatus> volumes = await ListAsync(MirrorList.IsMirrored);
+        await AdoptPlansAsync(volumes);
+        await ForEachAsync(volumes, body);
+        // Until all are promoted, the other site may go on as the primary, and make new volumes.
+        if (_failures.Count == 0) { _ = await UnfollowAsync(); }
+        Finish();
+    }
+
+    /// <summary>Demotes or rejoins, and then follows the pool at the other site.</summary>
+    public async ReactorTask HandOverAsync(Func<MirrorRun, ReactorTask> body, bool needsAll)
+    {
+        if (needsAll) { RequireAllMirrored(await ListAsync(MirrorList.IsMirrored, mayBeEmpty: true)); }
+        await ForEachAsync(await ListAsync(MirrorList.IsMirrored), body);
+        foreach (SeriesStatus standby in (await ListAsync(MirrorList.IsMirrored)).DistinctBy(one => one.Repo)
+            .Where(one => one.Record.Role is SeriesRole.Standby))
+        {
+            await FollowPrimaryAsync(standby);
+        }
+        Finish();
+    }
+
+    private async ReactorTask<List<SeriesStatus>> ListAsync(Func<SeriesStatus, bool> isMeant, bool mayBeEmpty = false)
+    {
+        string? repo = run.Parsed.GetValue(MirrorOptions.Repo);
+        List<SeriesStatus> all = await BackupQueries.SeriesAsync(run.Step(), new() { Name = pool });
+        all = all.FindAll(one => (repo ?? one.Repo) == one.Repo && isMeant(one) && !IsInTrash(one.Record));
+        return all.Count > 0 || mayBeEmpty ? all : throw new OperatorException(ExitCode.NotFound,
+            $"there is no such mirror in a pool '{pool}': 'fastblock mirror ls' lists them");
+
+        bool IsInTrash(SeriesRecord series) =>
+            Map.TryGetImage(new(series.Image), out ImageInfo? image) && !image.IsNamed;
+    }
+
+    /// <summary>Refuses a switch that would leave an image of the pool behind.</summary>
+    private void RequireAllMirrored(List<SeriesStatus> volumes)
+    {
+        HashSet<ulong> mirrored = [.. volumes.SelectMany(one => one.Record.Base?.Images ?? [])];
+        string[] left = [.. Map.Images.Where(image => image is { IsNamed: true, IsEmptied: false, IsStandby: false })
+            .Where(image => !mirrored.Contains(image.Id.Value)).Select(image => Map.FullName(image.Id))
+            .Where(name => name.Split('/')[0] == pool)];
+        if (left.Length == 0) { return; }
+        throw new OperatorException(ExitCode.WrongState, $"nothing was demoted, since no standby is known of "
+            + $"{string.Join(", ", left.Take(8))}{(left.Length > 8 ? $" and {left.Length - 8} more" : "")}: wait for "
+            + "the next backup of a new image, or demote the volumes one by one");
+    }
+
+    /// <summary>Gives a pool without a plan that of the primary's pool. Each volume would otherwise get its own, and
+    /// new ones none.</summary>
+    private async ReactorTask AdoptPlansAsync(List<SeriesStatus> volumes)
+    {
+        BackupSetupResult setup = await BackupQueries.SetupAsync(run.Step());
+        if (!Map.TryGetPool(pool, out PoolInfo? own)) { return; }
+        foreach (IGrouping<ulong, PlanRules> ofRepo in volumes.Select(one => one.Record)
+            .Where(one => one is { Image: not 0, Role: not SeriesRole.Primary, State.Rules: not null })
+            .GroupBy(one => one.Repo, one => one.State.Rules))
+        {
+            if (setup.Plans.Any(one => one.Record.Repo == ofRepo.Key && one.Target == pool)) { continue; }
+            PlanRules usual = ofRepo.CountBy(rules => rules).MaxBy(one => one.Value).Key;
+            PlanRecord plan = new() { Repo = ofRepo.Key, Pool = own.Id.Value, Rules = usual };
+            // A promotion must not fail for a plan.
+            ControlReply reply = await run.Calls.TryAsync(new() { PlanChange = new() { Plan = plan } });
+            Notice.Tell(reply.Status is ControlStatus.StatusOk ? null : $"pool '{pool}' got no plan: {reply.Text}");
+        }
+    }
+
+    /// <summary>Follows the pool that has a standby's volume at the site which takes over.</summary>
+    private async ReactorTask FollowPrimaryAsync(SeriesStatus standby)
+    {
+        SeriesRecord series = standby.Record;
+        ulong site = UuidBytes.TryRead(series.State.Heir, out Guid heir) && heir != Guid.Empty
+            ? SeriesFolder.SiteOf(heir) : SeriesFolder.Parse(series.Folder)?.Site ?? 0;
+        FollowedPool? followed = await WithRepoAsync(standby.Repo, async repo =>
+        {
+            SiteView? other = await SiteFiles.ReadAsync(repo, site);
+            SiteSeries? same = other?.SeriesIn(repo).Find(one => one.Lineage == series.Lineage);
+            return same is not null && other!.NameOf(same.Image, same.Group) is { } name
+                ? new FollowedPool { Cluster = other.Description.Cluster, Name = name.Pool } : null;
+        });
+        if (followed is null)
+        {
+            Notice.Tell($"new volumes of the other site are not mirrored yet: run 'fastblock mirror add {pool}' later");
+            return;
+        }
+        followed.Mirror = new(series.Mirror) { Pool = followed.Name == pool ? series.Mirror.Pool : pool };
+        await FollowAsync(series.Repo, followed);
+    }
+
+    private async ReactorTask FollowAsync(ulong repo, FollowedPool followed)
+    {
+        MirrorRecord mirror = new(followed.Mirror) { Name = followed.Name };
+        MirrorChangeRequest request =
+            new() { Change = MirrorChange.Follow, Repo = repo, Cluster = followed.Cluster, Mirror = mirror };
+        _ = await run.Calls.AskAsync(new() { MirrorChange = request },
+            $"new volumes of pool '{pool}' are not mirrored");
+    }
+
+    /// <returns>False if the pool has followed none.</returns>
+    private async ReactorTask<bool> UnfollowAsync()
+    {
+        string? name = run.Parsed.GetValue(MirrorOptions.Repo);
+        List<RepoRecord> repos = [.. (await BackupQueries.SetupAsync(run.Step())).Repos.Select(one => one.Record)
+            .Where(repo => (name ?? repo.Name) == repo.Name)
+            .Where(repo => repo.Followed.Any(one => MirrorRules.PoolOf(one) == pool))];
+        foreach (RepoRecord repo in repos)
+        {
+            MirrorChangeRequest request =
+                new() { Change = MirrorChange.Unfollow, Repo = repo.Id, Mirror = new() { Pool = pool } };
+            _ = await run.Calls.AskAsync(new() { MirrorChange = request }, $"pool '{pool}' still gets new standbys");
+        }
+        return repos.Count > 0;
+    }
+
+    private async ReactorTask ForEachAsync(List<SeriesStatus> volumes, Func<MirrorRun, ReactorTask> body)
+    {
+        await Pipeline.RunAsync(volumes, AtOnce, async series =>
+        {
+            MirrorRun mirror = new(run, ImageSpec.Parse(series.Name)) { Series = series.Record.Id, Results = _results };
+            try { await body(mirror); }
+            catch (OperatorException error) { _failures.Add((series.Name, mirror.WithAftermath(error))); }
+        });
+    }
+
+    private async ReactorTask<T> WithRepoAsync<T>(string name, Func<Repository, ReactorTask<T>> work) =>
+        await RepoSession.UseAsync(run.Reactor, await RepoSession.AccessAsync(run.Step(), name), work);
+
+    private void Finish(string? summary = null)
+    {
+        CommandOutput.Print(run.Json, json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("pool", pool);
+            json.WriteStartArray("volumes");
+            foreach ((_, Action<Utf8JsonWriter> fields) in _results)
+            {
+                json.WriteStartObject();
+                fields(json);
+                json.WriteEndObject();
+            }
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }, output => _results.Select(one => one.Text).Order(StringComparer.Ordinal).Append(summary).OfType<string>()
+            .ToList().ForEach(output.WriteLine));
+        if (_failures.Count == 0) { return; }
+        throw new OperatorException(_failures[0].Error.Code, $"it has failed for {_failures.Count} of the volumes:"
+            + string.Concat(_failures.Select(one => $"\n  {one.Name}: {one.Error.Message}")));
+    }
+}
