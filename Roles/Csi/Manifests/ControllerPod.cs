@@ -28,15 +28,15 @@ internal static class ControllerPod
     public static string Of(Installation choice)
     {
         string tls = choice.IfChangedBlocks($"\n{PodParts.SecretVolume("tls", Metadata)}");
-        return PodParts.Workload(choice, "Deployment", Name, "strategy: {type: Recreate}", $$"""
+        PodValues values = new(choice, "controller");
+        return PodParts.Workload(choice, values, "Deployment", Name, "strategy: {type: Recreate}", $$"""
             serviceAccountName: {{Name}}
-            priorityClassName: system-cluster-critical
+            priorityClassName: system-cluster-critical{{values.Tolerations}}
             containers:
             - name: fastblock
               image: "{{choice.Image}}"
               args: ["csi", "--controller", "--endpoint=unix:///csi/csi.sock", "--key=/secret/key"]
-              resources:
-                requests: {cpu: 10m, memory: 64Mi}
+              resources: {{values.Resources("10m", "64Mi")}}
               securityContext:
                 allowPrivilegeEscalation: false
                 capabilities: {drop: [ALL], add: [IPC_LOCK]}
@@ -66,14 +66,15 @@ internal static class ControllerPod
 
     private static string SideCars(Installation choice)
     {
-        string groups = choice.IfGroupSnapshots("\n  - --feature-gates=CSIVolumeGroupSnapshot=true");
-        return PodParts.SideCar(choice, "provisioner", "v6.3.0",
+        // The snapshotter has groups on by default, but gets the rights for them only if they are chosen.
+        string groups = $"--feature-gates=CSIVolumeGroupSnapshot={choice.GroupSnapshotsText}";
+        return PodParts.SideCar(choice, "provisioner", "v6.4.1",
                 [.. Elected, "--extra-create-metadata", "--worker-threads=16", .. Capacity]) + $"\n{OwnPod}"
-            + Next("attacher", "v4.12.0", [.. Elected, "--retry-interval-max=30s"])
+            + Next("attacher", "v4.13.1", [.. Elected, "--retry-interval-max=30s"])
             // Volumes grow while in use, so the resizer need not watch all pods.
-            + Next("resizer", "v2.2.1", [.. Elected, "--handle-volume-inuse-error=false"])
-            + choice.IfSnapshots(Next("snapshotter", "v8.6.0", [.. Elected, $"--extra-create-metadata{groups}"]))
-            + choice.IfChangedBlocks(Next("snapshot-metadata", "v1.1.0", [$"--port={MetadataPort}",
+            + Next("resizer", "v2.3.1", [.. Elected, "--handle-volume-inuse-error=false"])
+            + choice.IfSnapshots(Next("snapshotter", "v8.7.1", [.. Elected, "--extra-create-metadata", groups]))
+            + choice.IfChangedBlocks(Next("snapshot-metadata", "v1.2.0", [$"--port={MetadataPort}",
                 "--http-endpoint=127.0.0.1:0", "--tls-cert=/tls/tls.crt", "--tls-key=/tls/tls.key"])
                 + "\n  - {name: tls, mountPath: /tls, readOnly: true}");
 

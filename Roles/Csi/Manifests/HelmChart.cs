@@ -11,6 +11,7 @@ namespace Fastblock.Roles.Csi.Manifests;
 internal static class HelmChart
 {
     public const string AllButOne = "{{ sub (len $.Values.storage) 1 }}";
+    public const string PullSecrets = "{{ toJson $.Values.imagePullSecrets }}";
 
     private const string Checks = """
         {{- if not .Values.image }}{{ fail "image: name the container image of fastblock" }}{{ end }}
@@ -22,6 +23,11 @@ internal static class HelmChart
         {{- end }}
         {{- if or (eq .Release.Namespace "default" .Values.keyNamespace) (hasPrefix "kube-" .Release.Namespace) }}
         {{- fail "fastblock needs a namespace of its own: give --namespace fastblock --create-namespace" }}
+        {{- end }}
+        {{- range ((.Values.pods).storage).tolerations }}
+        {{- if has (.key | default "") (list "" "node.kubernetes.io/unschedulable") }}
+        {{- fail "pods.storage.tolerations: name a taint other than the cordon, or drains could stop several nodes" }}
+        {{- end }}
         {{- end }}
         """;
 
@@ -39,6 +45,37 @@ internal static class HelmChart
         snapshots: false
         groupSnapshots: false
         changedBlocks: false
+        # Secrets in the namespace, such as  - name: my-registry
+        imagePullSecrets: []
+        # Labels, annotations, tolerations and the selector add to a pod's own. Resources replace the default requests.
+        pods:
+          storage:
+            # Requests 500m and 1Gi. A memory limit can end the servers of all nodes together.
+            resources: {}
+            tolerations: []
+            labels: {}
+            annotations: {}
+          controller:
+            # Requests 10m and 64Mi.
+            resources: {}
+            tolerations: []
+            nodeSelector: {}
+            labels: {}
+            annotations: {}
+          # The pods 'node' and 'map' run on every node, and tolerate every taint.
+          node:
+            # Requests 10m and 64Mi.
+            resources: {}
+            labels: {}
+            annotations: {}
+          map:
+            # Requests 500m and 256Mi. All I/O of a node's volumes passes through this pod.
+            resources: {}
+            labels: {}
+            annotations: {}
+          sidecars:
+            # Each requests 10m and 32Mi.
+            resources: {}
         """;
 
     private const string Schema = """
@@ -65,7 +102,45 @@ internal static class HelmChart
             "registry": {"type": "string", "pattern": "^[\\w./:-]*\\w$"},
             "snapshots": {"type": "boolean"},
             "groupSnapshots": {"type": "boolean"},
-            "changedBlocks": {"type": "boolean"}
+            "changedBlocks": {"type": "boolean"},
+            "imagePullSecrets": {
+              "type": "array",
+              "items": {
+                "type": "object", "additionalProperties": false, "required": ["name"],
+                "properties": {"name": {"type": "string", "minLength": 1}}
+              }
+            },
+            "pods": {
+              "type": "object",
+              "additionalProperties": false,
+              "properties": {
+                "storage": {"allOf": [{"$ref": "#/definitions/pod"}],
+                  "propertyNames": {"enum": ["resources", "labels", "annotations", "tolerations"]}},
+                "controller": {"$ref": "#/definitions/pod"},
+                "node": {"$ref": "#/definitions/podOfEachNode"},
+                "map": {"$ref": "#/definitions/podOfEachNode"},
+                "sidecars": {"allOf": [{"$ref": "#/definitions/pod"}], "propertyNames": {"enum": ["resources"]}}
+              }
+            }
+          },
+          "definitions": {
+            "texts": {"type": "object", "additionalProperties": {"type": "string"}},
+            "pod": {
+              "type": "object",
+              "additionalProperties": false,
+              "properties": {
+                "resources": {"type": "object", "propertyNames": {"enum": ["requests", "limits"]},
+                  "additionalProperties": {"type": "object"}},
+                "tolerations": {"type": "array", "items": {"type": "object"}},
+                "nodeSelector": {"allOf": [{"$ref": "#/definitions/texts"}],
+                  "propertyNames": {"not": {"const": "kubernetes.io/os"}}},
+                "labels": {"allOf": [{"$ref": "#/definitions/texts"}],
+                  "propertyNames": {"not": {"enum": ["app", "node"]}}},
+                "annotations": {"$ref": "#/definitions/texts"}
+              }
+            },
+            "podOfEachNode": {"allOf": [{"$ref": "#/definitions/pod"}],
+              "propertyNames": {"enum": ["resources", "labels", "annotations"]}}
           }
         }
         """;

@@ -14,7 +14,7 @@ internal sealed record Installation(string Pool, string Image)
     public const string NamespaceDefault = "fastblock", KubeletDefault = "/var/lib/kubelet",
         RegistryDefault = "registry.k8s.io/sig-storage";
 
-    private const int NamespaceChars = 63, ImageChars = 512;
+    private const int NamespaceChars = 63, ImageChars = 512, SecretChars = 253;
 
     /// <summary>Leaves room for the registrar's socket in the 107 bytes of a socket's path.</summary>
     private const int KubeletChars = 64;
@@ -24,6 +24,9 @@ internal sealed record Installation(string Pool, string Image)
     public string KubeletFolder { get; init; } = KubeletDefault;
 
     public string Registry { get; init; } = RegistryDefault;
+
+    /// <summary>Secrets in the namespace with which nodes pull the images.</summary>
+    public List<string> PullSecrets { get; init; } = [];
 
     /// <summary>The nodes that run storage servers; none = the cluster runs elsewhere.</summary>
     public List<StorageNode> Storage { get; init; } = [];
@@ -50,6 +53,14 @@ internal sealed record Installation(string Pool, string Image)
 
     public bool HasChangedBlocks { get; init; }
 
+    /// <summary><see cref="HasGroupSnapshots"/> as "true" or "false".</summary>
+    public string GroupSnapshotsText => this switch
+    {
+        { IsChart: true } => "{{ $.Values.groupSnapshots | default false }}",
+        { HasGroupSnapshots: true } => "true",
+        _ => "false",
+    };
+
     public string IfSnapshots(string text) => If(HasSnapshots, text, "snapshots", "groupSnapshots", "changedBlocks");
 
     public string IfGroupSnapshots(string text) => If(HasGroupSnapshots, text, "groupSnapshots");
@@ -65,6 +76,8 @@ internal sealed record Installation(string Pool, string Image)
         Require(IsName(Image, "._-/:@", ImageChars), "--image",
             "name a container image, such as registry.example.org/fastblock:1");
         Require(IsName(Registry, "._-/:", ImageChars), "--registry", $"name a place such as {RegistryDefault}");
+        Require(PullSecrets.TrueForAll(name => IsSmallName(name, ".-", SecretChars)), "--pull-secret",
+            "name a Secret: small letters and digits, with '-' and '.' only between them");
         RequireNamespace(Namespace, "--namespace");
         Require(KubeletFolder.StartsWith('/') && HasOnly(KubeletFolder, "._-/ ", KubeletChars)
             && !KubeletFolder.Contains("/..", StringComparison.Ordinal), "--kubelet-dir",
@@ -87,8 +100,11 @@ internal sealed record Installation(string Pool, string Image)
         IsChart ? HelmChart.If(values, text) : isChosen ? text : "";
 
     private static void RequireNamespace(string name, string option) =>
-        Require(IsName(name, "-", NamespaceChars) && !name.AsSpan().ContainsAnyInRange('A', 'Z'), option,
+        Require(IsSmallName(name, "-", NamespaceChars), option,
             $"use 1 to {NamespaceChars} small letters and digits, with '-' only between them");
+
+    private static bool IsSmallName(string text, string signs, int mostChars) =>
+        IsName(text, signs, mostChars) && !text.AsSpan().ContainsAnyInRange('A', 'Z');
 
     private static bool IsName(string text, string signs, int mostChars) => text.Length > 0
         && HasOnly(text, signs, mostChars) && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1]);

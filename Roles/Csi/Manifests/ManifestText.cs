@@ -17,10 +17,10 @@ internal static class ManifestText
     public static string Objects(Installation choice)
     {
         const string Next = "\n---\n";
-        List<string> objects = [Driver(), ControllerRights.Of(choice), ControllerPod.Of(choice),
+        List<string> objects = [Quota(choice), Driver(), ControllerRights.Of(choice), ControllerPod.Of(choice),
             NodePods.OfDriver(choice), StorageClass(choice)];
         if (choice.HasMapPods) { objects.Add(NodePods.OfMapService(choice)); }
-        if (choice.HasStorage) { objects.Insert(1, StoragePods.Of(choice)); }
+        if (choice.HasStorage) { objects.Insert(2, StoragePods.Of(choice)); }
         return string.Join(Next, objects)
             + choice.IfSnapshots(Next + SnapshotClass("snapshot", "VolumeSnapshotClass"))
             + choice.IfGroupSnapshots(Next + SnapshotClass("groupsnapshot", "VolumeGroupSnapshotClass"))
@@ -47,6 +47,18 @@ internal static class ManifestText
         #   kubectl -n {{choice.Namespace}} create secret generic fastblock-controller --from-file=key=csi-controller.key
         #   kubectl -n {{choice.Namespace}} create secret generic fastblock-node --from-file=key=csi-node.key
         # Take the versions of the side-cars as the lowest ones.
+        """;
+
+    /// <summary>GKE admits pods of these priority classes only where a quota names them. This one limits nothing.
+    /// </summary>
+    private static string Quota(Installation choice) => $$"""
+        apiVersion: v1
+        kind: ResourceQuota
+        metadata: {name: fastblock-critical-pods, namespace: "{{choice.Namespace}}"}
+        spec:
+          scopeSelector:
+            matchExpressions:
+            - {scopeName: PriorityClass, operator: In, values: [system-cluster-critical, system-node-critical]}
         """;
 
     private static string Driver() => $$"""

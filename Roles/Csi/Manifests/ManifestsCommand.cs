@@ -38,6 +38,12 @@ internal static class ManifestsCommand
             Description = "With --storage: existing namespace with the Secrets of encrypted volumes.",
             HelpName = "NAME",
         };
+        Option<string[]> pullSecrets = new("--pull-secret")
+        {
+            Description = "Secret in the namespace with which nodes pull the images. May be repeated.",
+            HelpName = "NAME",
+            Arity = ArgumentArity.OneOrMore,
+        };
         Option<bool> mapPods = Flag("--map-pods", "Run the map service in pods, for nodes without the package."),
             snapshots = Flag("--snapshots", "Add snapshots. Kubernetes needs the snapshot controller and its CRDs."),
             groups = Flag("--group-snapshots", "Add snapshots, also of several claims at one moment."),
@@ -47,8 +53,8 @@ internal static class ManifestsCommand
             "fastblock csi manifests --pool vol --image example.org/fb:1 --snapshots",
             "fastblock csi manifests --pool vol --image fb:1 --storage a,b,c=/dev/sdb")
         {
-            pool, image, storage, replicas, network, keys, space, kubelet, registry, mapPods, snapshots, groups,
-            changes,
+            pool, image, storage, replicas, network, keys, space, kubelet, registry, pullSecrets, mapPods, snapshots,
+            groups, changes,
         };
         return command.Does(parsed =>
         {
@@ -57,6 +63,7 @@ internal static class ManifestsCommand
                 Namespace = parsed.GetRequiredValue(space),
                 KubeletFolder = parsed.GetRequiredValue(kubelet).TrimEnd('/'),
                 Registry = parsed.GetRequiredValue(registry).TrimEnd('/'),
+                PullSecrets = [.. parsed.GetValue(pullSecrets) ?? []],
                 Storage = parsed.GetValue(storage) is { Length: > 0 } listed ? StorageNode.Parse(listed) : [],
                 Replicas = parsed.GetValue(replicas),
                 Network = parsed.GetValue(network) ?? "",

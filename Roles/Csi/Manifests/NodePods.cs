@@ -9,10 +9,13 @@ internal static class NodePods
     public static string OfDriver(Installation choice)
     {
         string kubelet = choice.KubeletFolder, plugin = $"{kubelet}/plugins/{Installation.Driver}";
-        string registrar = PodParts.SideCar(choice, "node-driver-registrar", "v2.17.0",
+        string registrar = PodParts.SideCar(choice, "node-driver-registrar", "v2.18.1",
             $"--kubelet-registration-path={plugin}/csi.sock");
-        return PodParts.Workload(choice, "DaemonSet", "fastblock-node", "updateStrategy: {type: RollingUpdate}", $$"""
-            {{Privileged(choice, "\"csi\", \"--node=$(NODE)\", \"--endpoint=unix:///csi/csi.sock\"", "10m", "64Mi")}}
+        const string Strategy = "updateStrategy: {type: RollingUpdate}";
+        const string Arguments = "\"csi\", \"--node=$(NODE)\", \"--endpoint=unix:///csi/csi.sock\"";
+        PodValues values = new(choice, "node");
+        return PodParts.Workload(choice, values, "DaemonSet", "fastblock-node", Strategy, $$"""
+            {{Privileged(choice, Arguments, values.Resources("10m", "64Mi"))}}
               - {name: socket, mountPath: /csi}
               - {name: kubelet, mountPath: "{{kubelet}}", mountPropagation: Bidirectional}
               {{PodParts.Probes(PodParts.DriverProbe)}}
@@ -37,9 +40,10 @@ internal static class NodePods
         string arguments = "\"map\", \"serve\", \"--host=$(NODE)\""
             + (choice.HasStorage ? ", \"--wait\", \"--unmap-at-shutdown\"" : "");
         string gate = $"\nterminationGracePeriodSeconds: 60\nreadinessGates: [{{conditionType: {KubeNames.MapGate}}}]";
-        return PodParts.Workload(choice, "DaemonSet", KubeNames.Map, strategy, $$"""
+        PodValues values = new(choice, "map");
+        return PodParts.Workload(choice, values, "DaemonSet", KubeNames.Map, strategy, $$"""
             hostPID: true{{(choice.HasStorage ? gate : "")}}
-            {{Privileged(choice, arguments, "500m", "256Mi")}}
+            {{Privileged(choice, arguments, values.Resources("500m", "256Mi"))}}
               - {name: state, mountPath: /var/lib/fastblock-map}
               - {name: modules, mountPath: /lib/modules, readOnly: true}
               {{PodParts.Probes("\"map\", \"ls\"", checksDevices: choice.HasStorage)}}
@@ -50,7 +54,7 @@ internal static class NodePods
     }
 
     /// <summary>Returns a pod's spec, up to the common mounts of its first container.</summary>
-    private static string Privileged(Installation choice, string arguments, string cpu, string memory) => $$"""
+    private static string Privileged(Installation choice, string arguments, string resources) => $$"""
         automountServiceAccountToken: false
         priorityClassName: system-node-critical
         tolerations:
@@ -63,8 +67,7 @@ internal static class NodePods
           - name: NODE
             valueFrom:
               fieldRef: {fieldPath: spec.nodeName}
-          resources:
-            requests: {cpu: {{cpu}}, memory: {{memory}}}
+          resources: {{resources}}
           securityContext: {privileged: true}
           terminationMessagePath: /termination-log # the default would lie in the node's /dev
           volumeMounts:

@@ -24,9 +24,10 @@ internal static class PodParts
         """.ReplaceLineEndings("\n  ");
 
     /// <summary>Returns a Deployment or DaemonSet. All use the node's network, which must reach the OSDs
-    /// anyway.</summary>
+    /// anyway. They keep the node's resolver, so that no volume depends on the cluster's DNS pods.</summary>
     /// <param name="pod">More lines for the pod's spec.</param>
-    public static string Workload(Installation choice, string kind, string name, string strategy, string pod) => $$"""
+    public static string Workload(Installation choice, PodValues values, string kind, string name, string strategy,
+        string pod) => $$"""
         apiVersion: apps/v1
         kind: {{kind}}
         metadata: {name: {{name}}, namespace: "{{choice.Namespace}}"}
@@ -36,13 +37,22 @@ internal static class PodParts
             matchLabels: {app: {{name}}}
           template:
             metadata:
-              labels: {app: {{name}}}
+              labels: {app: {{name}}{{values.Labels}}}{{values.Annotations}}
             spec:
-              hostNetwork: true
-              nodeSelector: {kubernetes.io/os: linux}
+              hostNetwork: true{{PullSecrets(choice)}}
+              nodeSelector: {kubernetes.io/os: linux{{values.NodeSelector}}}
               securityContext: {runAsUser: 0}
               {{pod.ReplaceLineEndings("\n      ")}}
         """;
+
+    /// <summary>Returns one more line for a pod's spec, if a registry needs credentials.</summary>
+    public static string PullSecrets(Installation choice)
+    {
+        const string Field = "\n      imagePullSecrets: ";
+        if (choice.IsChart) { return HelmChart.If(["imagePullSecrets"], Field + HelmChart.PullSecrets); }
+        if (choice.PullSecrets.Count == 0) { return ""; }
+        return $"{Field}[{string.Join(',', choice.PullSecrets.ConvertAll(name => $$"""{"name":"{{name}}"}"""))}]";
+    }
 
     /// <summary>Returns a container that ends with its list of mounts. The time-out outlasts the driver's own, so that
     /// events show the driver's reason.</summary>
@@ -53,8 +63,7 @@ internal static class PodParts
           - --csi-address=/csi/csi.sock
           - --timeout=150s
           - {{string.Join("\n  - ", options)}}
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
+          resources: {{new PodValues(choice, "sidecars").Resources("10m", "32Mi")}}
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}

@@ -26,6 +26,7 @@ internal static class StoragePods
             + Rights.Rule("", "secrets", "get", secrets)
             + Rights.Rule("", "pods", "list") + Rights.Rule("", "pods/eviction", "create")
             + Rights.Rule("", "pods/status", "patch") + Rights.Rule("apps", "statefulsets", "list");
+        PodValues values = new(choice, "storage");
         return $$"""
             apiVersion: v1
             kind: ServiceAccount
@@ -53,7 +54,7 @@ internal static class StoragePods
               minAvailable: {{(choice.IsChart ? HelmChart.AllButOne : $"{choice.Storage.Count - 1}")}}
               selector:
                 matchLabels: {app: {{Name}}}
-            """ + ForEach(choice, (node, suffix) => $"\n---\n{StatefulSet(choice, node.Name, suffix)}");
+            """ + ForEach(choice, (node, suffix) => $"\n---\n{StatefulSet(choice, values, node.Name, suffix)}");
     }
 
     /// <param name="text">Gets a node, and the end of its StatefulSet's name.</param>
@@ -71,8 +72,8 @@ internal static class StoragePods
     }
 
     /// <summary>The pod does not tolerate a cordon: after a drain it must stay away, and so hold up the next drain.
-    /// </summary>
-    private static string StatefulSet(Installation choice, string node, string suffix) => $$"""
+    /// It uses the cluster's DNS, since its worker may write backups to a Service. Its servers need no names.</summary>
+    private static string StatefulSet(Installation choice, PodValues values, string node, string suffix) => $$"""
         apiVersion: apps/v1
         kind: StatefulSet
         metadata:
@@ -87,9 +88,10 @@ internal static class StoragePods
             matchLabels: {app: {{Name}}, node: "{{node}}"}
           template:
             metadata:
-              labels: {app: {{Name}}, node: "{{node}}"}
+              labels: {app: {{Name}}, node: "{{node}}"{{values.Labels}}}{{values.Annotations}}
             spec:
-              hostNetwork: true
+              hostNetwork: true{{PodParts.PullSecrets(choice)}}
+              dnsPolicy: ClusterFirstWithHostNet
               serviceAccountName: {{Name}}
               enableServiceLinks: false
               priorityClassName: system-node-critical
@@ -109,7 +111,7 @@ internal static class StoragePods
               - {key: node.kubernetes.io/network-unavailable, operator: Exists}
               - {key: node.kubernetes.io/disk-pressure, operator: Exists}
               - {key: node.kubernetes.io/memory-pressure, operator: Exists}
-              - {key: node.kubernetes.io/pid-pressure, operator: Exists}
+              - {key: node.kubernetes.io/pid-pressure, operator: Exists}{{values.MoreTolerations}}
               containers:
               - name: fastblock
                 image: "{{choice.Image}}"
@@ -118,8 +120,7 @@ internal static class StoragePods
                 - name: ADDRESS
                   valueFrom:
                     fieldRef: {fieldPath: status.hostIP}
-                resources:
-                  requests: {cpu: 500m, memory: 1Gi}
+                resources: {{values.Resources("500m", "1Gi")}}
                 securityContext: {privileged: true}
                 terminationMessagePath: /termination-log
                 readinessProbe:

@@ -22,8 +22,8 @@ public sealed class ManifestsTests
 
     [Fact]
     public void The_default_needs_no_CRD_and_its_removal_spares_the_namespace() =>
-        Assert.Equal("CSIDriver ServiceAccount Role RoleBinding ClusterRole ClusterRoleBinding Deployment DaemonSet "
-            + "StorageClass", string.Join(' ', All(ManifestText.Of(Plain), "^kind: (.*)")));
+        Assert.Equal("ResourceQuota CSIDriver ServiceAccount Role RoleBinding ClusterRole ClusterRoleBinding "
+            + "Deployment DaemonSet StorageClass", string.Join(' ', All(ManifestText.Of(Plain), "^kind: (.*)")));
 
     [Fact]
     public void Pods_run_commands_that_this_executable_has()
@@ -57,6 +57,37 @@ public sealed class ManifestsTests
     [InlineData("Role", "[replicasets]")]
     public void Capacity_is_tracked(string kind, string needed) =>
         Assert.Contains($"\nkind: {kind}\n", Assert.Single(Objects(Plain, needed)), StringComparison.Ordinal);
+
+    [Fact]
+    public void A_quota_names_the_priority_class_of_every_pod()
+    {
+        string quota = Assert.Single(Objects(Stored, "kind: ResourceQuota"));
+        string[] used = All(ManifestText.Of(Stored), "priorityClassName: (.*)");
+        Assert.Equal(used.Distinct().Order(StringComparer.Ordinal), All(quota, @"(system-\w+-critical)"));
+    }
+
+    [Fact]
+    public void Only_storage_pods_use_the_DNS_of_the_cluster()
+    {
+        Assert.Equal(3, Objects(Stored, "dnsPolicy: ClusterFirstWithHostNet").Length);
+        Assert.Equal(Objects(Stored, "kind: StatefulSet"), Objects(Stored, "dnsPolicy"));
+    }
+
+    [Fact]
+    public void Every_pod_gets_the_pull_secrets()
+    {
+        Installation closed = Stored with { PullSecrets = ["a.b", "1"] };
+        Assert.Equal(Objects(closed, "containers:"),
+            Objects(closed, """imagePullSecrets: [{"name":"a.b"},{"name":"1"}]"""));
+        Assert.Empty(Objects(Stored, "imagePullSecrets"));
+    }
+
+    [Fact]
+    public void The_snapshotter_handles_groups_only_with_the_rights_for_them()
+    {
+        _ = Assert.Single(Objects(Plain with { HasSnapshots = true }, "CSIVolumeGroupSnapshot=false"));
+        _ = Assert.Single(Objects(Full, "CSIVolumeGroupSnapshot=true"));
+    }
 
     [Fact]
     public void Devices_outlast_the_units_that_run_pods()
@@ -146,6 +177,9 @@ public sealed class ManifestsTests
     [InlineData("--image", "")]
     [InlineData("--image", "a\"\nb")]
     [InlineData("--registry", "a b")]
+    [InlineData("--pull-secret", "")]
+    [InlineData("--pull-secret", "Mine")]
+    [InlineData("--pull-secret", "a\"b")]
     [InlineData("--namespace", "Storage")]
     [InlineData("--namespace", "a-")]
     [InlineData("--storage", "a")]
