@@ -24,7 +24,7 @@ our %SETTINGS = (
     seconds => 25,          # Proxmox gives a locked storage 60 s
 );
 
-my $NEWEST_API = 15;
+my $NEWEST_API = 17;
 my $BASE_SNAPSHOT = 'pve.base';    # no snapshot of Proxmox has a dot
 my $ANY_BASE_SNAPSHOT = qr/\A\Q$BASE_SNAPSHOT\E(?:\.\d+)?\z/a;    # earlier ones end in their id
 my $MOST_HOLDS = 256;      # one backup task may activate more volumes than it may have open files
@@ -487,6 +487,7 @@ sub plugindata (@) {
         content => [{ images => 1, rootdir => 1 }, { images => 1, rootdir => 1 }],
         format => [{ raw => 1 }, 'raw'],
         'sensitive-properties' => { keyring => 1 },
+        meta => { 'display-name' => 'fastblock' },
     };
 }
 
@@ -494,6 +495,7 @@ sub plugindata (@) {
 sub properties (@) {
     return {
         'fastblock-prefix' => {
+            title => 'Image Prefix',
             description => 'Begins the names of all images, so that several storages can share a pool.',
             type => 'string',
             pattern => '[a-z0-9]{1,8}',
@@ -569,6 +571,7 @@ sub get_identity ($class, $scfg, $storeid, @) {
 
 # ---- Volumes
 
+# Every API takes the type 'images'. The finer ones of API 17 only matter to a storage that offers them as content.
 sub parse_volname ($class, $volname, @) {
     return ('images', parts_of($volname)->@{qw(name vmid template template_vmid)}, is_template($volname), 'raw');
 }

@@ -98,8 +98,8 @@ sub load_own ($plugin_file) {
         'PVE::Storage',
         (map { $_ => set_subname("PVE::Storage::$_", forward($_)) } keys %CALLS),
         (map { $_ => forward_stream($_) } qw(volume_export volume_import)),
-        APIVER => sub { 15 },
-        APIAGE => sub { 6 },
+        APIVER => sub { 17 },
+        APIAGE => sub { 8 },
         vdisk_alloc => sub ($cfg, $id, @more) { "$id:" . $PLUGIN->alloc_image($id, $cfg->{ids}{$id}, @more) },
         vdisk_list => sub ($cfg, $id, @more) { return { $id => $PLUGIN->list_images($id, $cfg->{ids}{$id}, @more) } },
         volume_has_feature => sub ($cfg, $feature, $volid, @more) {

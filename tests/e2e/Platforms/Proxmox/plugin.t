@@ -33,9 +33,9 @@ sub in_trash ($name) {
 sub storage () {
     ok(${^TAINT}, 'taint checks are on');
     is($PLUGIN->api, PVE::Storage->APIVER, 'the version of the API');
-    for my $version (11, 16, PVE::Storage->APIVER) {
+    for my $version (11, 15, 17, 18, PVE::Storage->APIVER) {
         StandIns::define('PVE::Storage', APIVER => sub (@) { $version });
-        is($PLUGIN->api, $version == 16 ? 15 : $version, "the claim under version $version");
+        is($PLUGIN->api, $version == 18 ? 17 : $version, "the claim under version $version");
     }
     ok($storages->{fb}{shared}, 'the storage is shared');
     my ($total, $free, $used, $active) = $PLUGIN->status('fb', $storages->{fb});
