@@ -185,6 +185,18 @@ public sealed class UringDeviceTests : IDisposable
     }
 
     [Fact]
+    public void Making_a_ring_raises_the_soft_limit_of_locked_memory()
+    {
+        Assert.Equal(0, Libc.getrlimit(Libc.RLIMIT_MEMLOCK, out ResourceLimit limit));
+        limit.Soft = limit.Hard - 1; // other tests run in this process, and must keep their memory
+        Assert.Equal(0, Libc.setrlimit(Libc.RLIMIT_MEMLOCK, in limit));
+        Assert.Equal(Errno.None, UringRing.TryCreate(new UringOptions(), out UringRing? ring, out _));
+        ring!.Dispose();
+        Assert.Equal(0, Libc.getrlimit(Libc.RLIMIT_MEMLOCK, out limit));
+        Assert.Equal(limit.Hard, limit.Soft);
+    }
+
+    [Fact]
     public void Memory_that_may_not_be_locked_is_used_unregistered()
     {
         Assert.Equal(0, Libc.getrlimit(Libc.RLIMIT_MEMLOCK, out ResourceLimit limit));
