@@ -5,6 +5,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Errors;
+using Fastblock.Roles.Shared.Hosting;
 using Fastblock.Storage.Device;
 
 namespace Fastblock.Roles.Vstart;
@@ -26,14 +27,14 @@ internal sealed class VstartDirectory
     /// <summary>Path for `fastblock --config`.</summary>
     public string Config => Path.Combine(Root, "fastblock.toml");
 
-    public string Settings => Path.Combine(Root, "vstart.toml");
+    public string Settings => Path.Combine(Root, VstartFolder.Settings);
     /// <summary>Key of the cluster's administrator.</summary>
     public string Key => Path.Combine(Root, KeyPlaces.FileName);
     public string LockFile => Path.Combine(Root, "vstart.lock");
     public string NbdSocket => Path.Combine(Root, "nbd.sock");
     public string MonDevice(int id) => Path.Combine(Root, $"mon.{id}.img");
     public string OsdDevice(int index) => Path.Combine(Root, $"osd.{index}.img");
-    public string Log(string server) => Path.Combine(Root, "logs", server + ".log");
+    public string Log(string server) => Path.Combine(Root, VstartFolder.Logs, server + ".log");
 
     public bool HasCluster => File.Exists(Settings);
 
@@ -58,7 +59,7 @@ internal sealed class VstartDirectory
                 throw new OperatorException(ExitCode.WrongState,
                     $"--dir {Root}: the folder is not empty and holds no vstart cluster; choose another or empty it");
             }
-            Directory.CreateDirectory(Path.Combine(Root, "logs"));
+            Directory.CreateDirectory(Path.Combine(Root, VstartFolder.Logs));
             Directory.CreateDirectory(Path.Combine(Root, "pids"));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -71,7 +72,7 @@ internal sealed class VstartDirectory
     /// <summary>True if the folder has entries that vstart did not make. Leftovers of an aborted attempt do not
     /// count.</summary>
     private bool HasForeignEntries() => Array.Exists(Directory.GetFileSystemEntries(Root),
-        entry => Path.GetFileName(entry) is not ("logs" or "pids") && entry != LockFile
+        entry => Path.GetFileName(entry) is not (VstartFolder.Logs or "pids") && entry != LockFile
             && entry != Unfinished(Settings));
 
     /// <summary>Returns the name of a file of the folder until the file is complete.</summary>
@@ -103,7 +104,7 @@ internal sealed class VstartDirectory
     /// Called only when no server runs.</summary>
     public void Wipe()
     {
-        foreach (string pattern in (string[])["mon.*.img", "osd.*.img", "*.new", "vstart.toml", "cluster.uuid",
+        foreach (string pattern in (string[])["mon.*.img", "osd.*.img", "*.new", VstartFolder.Settings, "cluster.uuid",
             "nbd.sock", KeyPlaces.FileName])
         {
             foreach (string file in Directory.GetFiles(Root, pattern)) { File.Delete(file); }

@@ -95,6 +95,11 @@ public sealed class VstartTests
             osdBefore = File.ReadAllText(Path.Combine(pids, "osd.1.pid"));
         cluster.Kill("osd.1");
         cluster.Kill("nvmf");
+        Shell.Until("health to miss the OSD", () => cluster.HealthCodes().Contains("OSD_DOWN"));
+        string health = cluster.Cli("health").Ok().Output;
+        Assert.Contains($"'fastblock vstart --detach --no-bench --dir {cluster.Root}'", health,
+            StringComparison.Ordinal);
+        Assert.DoesNotMatch("journalctl|fastblock join", health);
         cluster.StartMissing();
         Assert.True(cluster.IsRunning("osd.1"));
         Assert.True(cluster.IsRunning("nvmf"), "the start has not said --nvmf again");

@@ -73,6 +73,7 @@ internal static class MonCommand
             OrderPollNanos = Units.NanosPerSecond,
             ClockMayStop = Machine.IsVirtual,
             Secrets = KernelSecrets.Instance,
+            VstartFolder = VstartFolder.Around(device),
             HasOpenMetrics = MetricsEndpoint.IsOpen(metrics, config.Mon.MetricsKeys),
             // A token of another file is this monitor's own, and none for new hosts.
             MetricsToken = () => config.Mon.MetricsKeys.TokenFile is var file

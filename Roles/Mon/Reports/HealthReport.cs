@@ -69,6 +69,7 @@ internal sealed partial class HealthReport(MonFacts facts, MonUpkeep upkeep)
         CheckMetrics(result);
         CheckRdma(result);
         await CheckVersionsAsync(result, view, nowNanos);
+        if (facts.Options.VstartFolder is { } folder) { new VstartAdvice(folder).Apply(result); }
         await RoomAdvice.FillAsync(result, Map, upkeep.FullPools, view);
         foreach (HealthItem item in result.Items)
         {

@@ -86,6 +86,9 @@ internal sealed record MonOptions
     /// monitor makes no keys.</summary>
     public ISecretSource? Secrets { get; init; }
 
+    /// <summary>Folder of the vstart cluster to which this monitor belongs; null = none.</summary>
+    public string? VstartFolder { get; init; }
+
     /// <summary>True if everybody who reaches this monitor can read its metrics.</summary>
     public bool HasOpenMetrics { get; init; }
 

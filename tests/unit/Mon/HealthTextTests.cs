@@ -54,6 +54,18 @@ public sealed class HealthTextTests
     }
 
     [Fact]
+    public void Under_vstart_advice_names_its_folder_and_nothing_that_needs_a_joined_host()
+    {
+        _mon.Facts.Options = _mon.Options with { VstartFolder = "/srv/trial" };
+        Put(_mon.Map.Osds[2] with { Up = false });
+        Assert.Matches("/srv/trial/logs.*'fastblock vstart .* --dir /srv/trial'", Item("OSD_DOWN").Advice);
+        VstartAdvice vstart = new("/srv/trial");
+        Assert.All(HealthCode.All, code => Assert.DoesNotMatch(
+            "journalctl|systemctl|fastblock (join|token|restart|worker enable)",
+            vstart.Of(code.Name, "first") ?? code.Advice));
+    }
+
+    [Fact]
     public void Advice_has_the_commands_for_the_first_case()
     {
         Put(_mon.Map.Osds[2] with { Up = false, Full = true });
