@@ -32,7 +32,7 @@ internal static class JoinCommand
             "Add this host to a cluster. It gets its key, configuration, OSDs, and a monitor while there are fewer "
                 + "than three. Repeat it to add disks, or when the host has got another address.",
             "fastblock join", "fastblock join - --disks free --yes",
-            "fastblock join --disks /dev/nvme3n1");
+            "fastblock join --disks /dev/nvme3n1", "fastblock join --disks /dev/sdc,/dev/sdd --class archive");
         join.Arguments.Add(token);
         HostOptions.AddTo(join);
         return join.Does(parsed =>

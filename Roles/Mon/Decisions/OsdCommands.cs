@@ -52,6 +52,10 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             return Invalid(
                 $"host and rack must be printable, at most {ClusterLimits.MaxTextChars} characters, host not empty");
         }
+        if (request.DeviceClass.Length > 0 && !Names.IsValid(request.DeviceClass))
+        {
+            return Invalid($"this is not a name of a class: {Names.Rule}");
+        }
         foreach (OsdInfo known in Map.Osds)
         {
             if (known.Device == device) { return NewAgain(known, request, cluster, shards); }
@@ -75,6 +79,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             Device = device,
             Host = HostOf(request),
             Rack = request.Rack,
+            DeviceClass = request.DeviceClass,
             PlacedOn = request.Machine,
             Weight = WeightOf(request),
             Shards = (int)shards,
@@ -109,6 +114,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             Host = HostOf(request),
             Rack = request.Rack,
+            DeviceClass = request.DeviceClass.Length > 0 ? request.DeviceClass : known.DeviceClass,
             PlacedOn = request.Machine,
             Weight = WeightOf(request),
             SizeBytes = request.SizeBytes,

@@ -20,7 +20,11 @@ internal static class OsdMkfs
 {
     /// <summary>Place of a new OSD, sent to the monitors once.</summary>
     /// <param name="Shards">0 = the cluster's default.</param>
-    internal sealed record Place(string Host, string Rack, ulong Weight, int Shards = 0, bool DropsOldClients = false);
+    internal sealed record Place(string Host, string Rack, ulong Weight, int Shards = 0, bool DropsOldClients = false)
+    {
+        /// <summary>Empty = the class that the OSD detects at its first start.</summary>
+        public string DeviceClass { get; init; } = "";
+    }
 
     /// <summary>An OSD that the monitors know, and that is not on its device yet.</summary>
     /// <param name="Key">Its key; null if the cluster has given it no certificate.</param>
@@ -92,6 +96,7 @@ internal static class OsdMkfs
         DeviceUuid = UuidBytes.ToBytes(device),
         Host = place.Host,
         Rack = place.Rack,
+        DeviceClass = place.DeviceClass,
         Machine = HostName.Full,
         Weight = place.Weight,
         Shards = (uint)place.Shards,

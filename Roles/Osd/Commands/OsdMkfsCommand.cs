@@ -4,6 +4,7 @@ using System.IO;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -61,7 +62,7 @@ internal static class OsdMkfsCommand
         ManualCommand mkfs = new("mkfs", "Prepare a device for a new OSD and get an id for it.",
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd mkfs --device ./osd0.img --size 20G --host a");
-        foreach (Option option in (Option[])[device, size, host, rack, weight, shards, drop, force])
+        foreach (Option option in (Option[])[device, size, host, rack, ClassOption.Option, weight, shards, drop, force])
         {
             mkfs.Options.Add(option);
         }
@@ -70,7 +71,10 @@ internal static class OsdMkfsCommand
             parsed.GetRequiredValue(device),
             parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : 0,
             new OsdMkfs.Place(parsed.GetValue(host) ?? HostName.Full, parsed.GetValue(rack) ?? "",
-                parsed.GetValue(weight), ShardOptions.Check(parsed.GetValue(shards)) ?? 0, parsed.GetValue(drop)),
+                parsed.GetValue(weight), ShardOptions.Check(parsed.GetValue(shards)) ?? 0, parsed.GetValue(drop))
+            {
+                DeviceClass = ClassOption.Of(parsed),
+            },
             parsed.GetValue(force), parsed.GetValue(DeviceFile.NoIommuOption))));
     }
 
@@ -83,6 +87,7 @@ internal static class OsdMkfsCommand
             throw new OperatorException(ExitCode.NotFound,
                 $"osd mkfs: {path} does not exist; --size SIZE makes a new file");
         }
+        await RefuseIgnoredClassAsync(session, place);
         // Unlike a file, a blob stays after a failure. So the likely failures come first.
         if (isSpdk && newBytes > 0)
         {
@@ -147,6 +152,17 @@ internal static class OsdMkfsCommand
         await OsdMkfs.CheckAsync(session, uuid, device.SizeBytes, place); // a refusal leaves the device as it was
         Require(await MkfsMark.WriteAsync(device, NodeKind.Osd, cluster, uuid), path);
         return await OsdMkfs.RegisterAsync(session, uuid, device.SizeBytes, place, force);
+    }
+
+    /// <summary>An older monitor would drop the class, and the OSD would get data of the wrong pools.</summary>
+    private static async ReactorTask RefuseIgnoredClassAsync(ClusterSession session, OsdMkfs.Place place)
+    {
+        if (place.DeviceClass.Length == 0) { return; }
+        ClusterMap map = await session.LayoutAsync();
+        if (map.Cluster!.HasOwnLevel) { return; }
+        throw new OperatorException(ExitCode.WrongState, "--class needs a cluster whose upgrade is complete: finish "
+            + "it, or omit the option and run 'fastblock osd move ID --class NAME' afterwards")
+        { Reason = ErrorCode.UpgradeNeeded };
     }
 
     private static void Require(Errno written, string path)

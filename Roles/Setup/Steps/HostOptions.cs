@@ -4,6 +4,7 @@ using System.CommandLine;
 using Fastblock.Roles.Setup.Disks;
 using Fastblock.Roles.Setup.Local;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Setup.Steps;
@@ -51,10 +52,13 @@ internal sealed record HostOptions(string Disks, string? Network, string? Host, 
         Description = "Run the servers as detached processes, as on a host without systemd.",
     };
 
+    /// <summary>Device class of the new OSDs; empty = each detects its own.</summary>
+    public string DeviceClass { get; init; } = "";
+
     public static void AddTo(Command command)
     {
-        foreach (Option option in (Option[])[DisksOption, NetworkOption, HostOption, RackOption, ServeOption,
-            ThisHost.YesOption, DetachOption, ThisHost.RootOption])
+        foreach (Option option in (Option[])[DisksOption, NetworkOption, HostOption, RackOption, ClassOption.Option,
+            ServeOption, ThisHost.YesOption, DetachOption, ThisHost.RootOption])
         {
             command.Options.Add(option);
         }
@@ -80,6 +84,9 @@ internal sealed record HostOptions(string Disks, string? Network, string? Host, 
         }
         return new HostOptions(disks.Length == 0 ? DiskChoice.Free : string.Join(',', disks),
             parsed.GetValue(NetworkOption), parsed.GetValue(HostOption), parsed.GetValue(RackOption) ?? "", frontEnds,
-            parsed.GetValue(DetachOption));
+            parsed.GetValue(DetachOption))
+        {
+            DeviceClass = ClassOption.Of(parsed),
+        };
     }
 }

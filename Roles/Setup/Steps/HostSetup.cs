@@ -267,7 +267,7 @@ internal sealed class HostSetup(ThisHost host, HostOptions wishes)
                 : map.Osds.Find(osd => osd.Host == State.Host)?.Rack ?? "";
             ForgetFormerOsds(disk);
             host.Run("osd", "mkfs", "--device", disk.Path, "--host", State.Host, "--rack", rack,
-                "--key", Files.HostKey);
+                "--class", wishes.DeviceClass, "--key", Files.HostKey);
             map = host.Cluster.Map();
         }
         DeviceLabel? label = ThisHost.LabelOf(disk.Path);

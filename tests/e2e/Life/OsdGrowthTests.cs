@@ -164,6 +164,22 @@ public sealed class OsdGrowthTests
     }
 
     [Needs("ip", "nft", "nsenter")]
+    public void Init_and_join_give_their_class_to_new_osds_alone()
+    {
+        string folder = TestPackages.NewFolder();
+        using NetLab net = NetLab.Create(["h1"]);
+        LabHost host = new(net, folder, "h1");
+        Enlarge($"{folder}/second", 256);
+        host.Do(["init", "--class", "any", .. host.Wishes]).Refused(2, "another name");
+        host.Do(["init", "--class", "a/b", .. host.Wishes]).Refused(2, "not a class name");
+        _ = host.Do(["init", "--class", "fast", "--shards", "1", .. host.Wishes]).Ok();
+        _ = host.Do("join", "--class", "archive", "--disks", $"{host.Disk},{folder}/second", "--yes").Ok();
+        JsonElement osds = host.Cli("osd", "ls", "--json").Json();
+        Assert.Equal(["fast", "archive"], osds.EnumerateArray().Select(osd => osd.GetProperty("class").GetString()));
+        _ = host.Do("leave", "--force", "--yes").Ok();
+    }
+
+    [Needs("ip", "nft", "nsenter")]
     public void A_host_grows_and_remakes_its_own_osd_with_its_own_key_although_the_command_is_killed()
     {
         string folder = TestPackages.NewFolder();

@@ -77,6 +77,27 @@ public sealed class MonPlaceTests
         Assert.Equal("store.d.example", Osd(4).Host);
     }
 
+    [Fact]
+    public void A_class_given_to_mkfs_outlasts_its_repetition_and_the_detected_one()
+    {
+        Assert.Equal(ControlStatus.StatusInvalid, NewOfClass("a b"));
+        Assert.Equal(ControlStatus.StatusOk, NewOfClass("first"));
+        Assert.Equal("first", Osd(0).DeviceClass);
+        Assert.Equal(ControlStatus.StatusOk, NewOfClass("archive"));
+        Assert.Equal(ControlStatus.StatusOk, NewOfClass(""));
+        OsdBootRequest boot = MonFixture.BootOf(0);
+        boot.DeviceClass = "hdd";
+        Assert.Equal(ControlStatus.StatusOk, _mon.Do(new ControlRequest { OsdBoot = boot }).Status);
+        Assert.Equal("archive", Osd(0).DeviceClass);
+    }
+
+    private ControlStatus NewOfClass(string name)
+    {
+        OsdNewRequest request = MonFixture.NewOsd(0, "a");
+        request.DeviceClass = name;
+        return _mon.Do(new ControlRequest { OsdNew = request }).Status;
+    }
+
     private void Add(uint id, string host, string rack, string machine = "")
     {
         New(id, host, rack, machine);
