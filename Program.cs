@@ -7,6 +7,7 @@ using Fastblock.Roles.Cli.Access;
 using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Cli.Copy;
 using Fastblock.Roles.Cli.Events;
+using Fastblock.Roles.Cli.Files;
 using Fastblock.Roles.Cli.Fsck;
 using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Mirrors;
@@ -78,7 +79,8 @@ internal static class Program
             GroupCommand.Create(SnapCommand.OfGroup().With(CopyCommands.OfGroupSnap())), TrashCommand.Create(),
             MirrorCommand.Create(),
             SubsystemCommand.Create(), SessionCommand.Create(), MapCommand.Create(), MapCommand.CreateUnmap()]),
-        new("Backups", [RepoCommand.Create(), BackupCommand.Create()]),
+        new("Backups", [RepoCommand.Create(),
+            BackupCommand.Create().With([GetCommand.Create(PrivateExport.ServeAsync)])]),
         new("Watching", [StatusCommand.Create(), HealthCommand.Create(), TopCommand.Create(), DfCommand.Create(),
             EventsCommand.Create(), VersionsCommand.Create(), LogCommand.Create()]),
         new("Repair", [DoctorCommand.Create(), PgCommand.Create(), FsckCommand.Create(), InspectCommand.Create()]),

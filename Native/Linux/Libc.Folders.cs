@@ -11,6 +11,7 @@ internal static unsafe partial class Libc
     public const int AT_FDCWD = -100;
     public const int AT_SYMLINK_NOFOLLOW = 0x100;
     public const int AT_REMOVEDIR = 0x200;
+    public const uint RENAME_NOREPLACE = 1;
     public const uint S_IFDIR = 0x4000;
 
     public static int O_DIRECTORY => IsArm64 ? O_DIRECTORY_ARM64 : O_DIRECTORY_X64;
@@ -27,10 +28,16 @@ internal static unsafe partial class Libc
     public static partial int mkdirat(int folder, string name, uint mode);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int symlinkat(string target, int folder, string name);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int unlinkat(int folder, string name, int flags);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int renameat(int folder, string name, int newFolder, string newName);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int renameat2(int folder, string name, int newFolder, string newName, uint flags);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial nint getdents64(int folder, void* entries, nuint bytes);

@@ -7,7 +7,7 @@ namespace Fastblock.Roles.Cli.Backups;
 /// <summary><c>fastblock backup ...</c>, and the options that its commands share.</summary>
 internal static class BackupCommand
 {
-    public static Command Create() => new ManualCommand("backup", "Back images up into a repository, and restore them.")
+    public static ManualCommand Create() => new("backup", "Back images up into a repository, and restore them.")
     {
         PlanCommand.Create(), BackupStatusCommand.Create(), BackupNowCommand.Create(), BackupListCommand.Create(),
         RestoreCommand.Create(), VerifyCommand.Create(), BackupRemoveCommand.Create(),

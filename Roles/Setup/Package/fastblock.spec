@@ -16,7 +16,7 @@ AutoReqProv: no
 Requires: libc.so.6(GLIBC_@GLIBC@)(64bit), libssl.so.3()(64bit)
 Requires(post): /usr/bin/systemd-sysusers
 Recommends: qemu-img, gzip, xz, zstd, bzip2, tzdata
-Suggests: nvme-cli
+Suggests: nvme-cli, libguestfs
 
 %description
 fastblock keeps disk images on the flash of several machines, and serves them

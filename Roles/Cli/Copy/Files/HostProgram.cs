@@ -112,7 +112,7 @@ internal sealed class HostProgram : IDisposable
         _ended.Dispose();
     }
 
-    private static string? Find(string name) => (Environment.GetEnvironmentVariable("PATH") ?? "/usr/bin:/bin")
+    public static string? Find(string name) => (Environment.GetEnvironmentVariable("PATH") ?? "/usr/bin:/bin")
         .Split(':').Where(folder => folder.StartsWith('/')).Select(folder => Path.Combine(folder, name))
         .FirstOrDefault(File.Exists);
 
