@@ -135,6 +135,7 @@ public sealed class CommandRightsTests
         ("backup status", Known),
         ("backup ls --repo r", "admin"),
         ("backup verify --repo r", "admin"),
+        ("backup get vol/none /file FOLDER/file --repo r", "admin"),
         ("backup restore vol/write vol/back --repo r", "admin"),
         ("?backup plan rm vol/write", "admin"),
         ("backup rm vol/write --all --repo r", "admin"),

@@ -78,28 +78,26 @@ internal sealed class FileFetch(string path, string destinationPath)
     private bool TryCopy(BackupImage image, DirectoryInfo scratch, LocalCopy copy)
     {
         using Guestfish fish = new(Program, scratch.FullName);
-        try
+        lock (_lock)
         {
-            lock (_lock)
-            {
-                if (_abort is not null) { return false; }
-                _fish = fish;
-            }
-            Copy(fish, image, copy);
-            return true;
+            if (_abort is not null) { return false; }
+            _fish = fish;
         }
-        catch (OperatorException error) { Abort(error); }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException
+        OperatorException? failure = null;
+        try { Copy(fish, image, copy); }
+        catch (OperatorException error) { failure = error; }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException
             or ArgumentOutOfRangeException) // .NET's exception for a file that is too large for its file system
         {
-            Abort(new OperatorException(ExitCode.Failed,
-                $"{destinationPath} cannot be written: {InputFile.Printable(failure.Message)}"));
+            failure = new OperatorException(ExitCode.Failed,
+                $"{destinationPath} cannot be written: {InputFile.Printable(error.Message)}");
         }
-        finally
+        lock (_lock)
         {
-            lock (_lock) { _fish = null; }
+            _fish = null;
+            _abort ??= failure;
+            return _abort is null;
         }
-        return false;
     }
 
     private void Copy(Guestfish fish, BackupImage image, LocalCopy copy)

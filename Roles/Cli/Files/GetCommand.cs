@@ -45,17 +45,17 @@ internal static class GetCommand
                 bool asArchive = parsed.GetValue(tar);
                 string destination = Destination.PathOf(path, parsed.GetValue(target), asArchive ? ".tar" : "");
                 Destination.RequireFree(destination);
-                FileFetch fetch = new(path, destination)
-                {
-                    Program = Guestfish.Require(),
-                    FileSystem = parsed.GetValue(fileSystem),
-                    AsArchive = asArchive,
-                };
                 long outageNanos = (long)CommonOptions.TimeoutOf(parsed).TotalNanoseconds;
                 FrontEndBuffers.Fit("backup get", coreMask: 0);
                 return BackupReading.Run(parsed, CommonOptions.ConfigOf(parsed), spec, FrontEndBuffers.Classes,
                     async reading =>
                     {
+                        FileFetch fetch = new(path, destination)
+                        {
+                            Program = Guestfish.Require(),
+                            FileSystem = parsed.GetValue(fileSystem),
+                            AsArchive = asArchive,
+                        };
                         BackupImage image = await reading.OpenAsync(outageNanos);
                         LocalCopy copy = await fetch.RunAsync(reading, image, serve);
                         Print(parsed, image.Name, path, destination, copy);

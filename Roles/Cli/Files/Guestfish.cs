@@ -18,9 +18,12 @@ internal sealed class Guestfish : IDisposable
     private const string Name = "guestfish", ErrorPrefix = "libguestfs: error: ";
     private const int MaxAnswerBytes = 1 << 20, MaxErrorChars = 4096;
 
+    private static readonly TimeSpan EndTime = TimeSpan.FromSeconds(10);
+
     /// <summary>The line after each answer. It is random, so no name in the guest can imitate it.</summary>
     private readonly string _end = RandomNumberGenerator.GetHexString(32);
     private readonly Process _process;
+    private readonly Stream _input;
     private readonly BufferedStream _output;
     private readonly Task<string> _errors;
 
@@ -42,6 +45,7 @@ internal sealed class Guestfish : IDisposable
         {
             throw new OperatorException(ExitCode.Failed, failure.Message);
         }
+        _input = _process.StandardInput.BaseStream;
         _output = new BufferedStream(_process.StandardOutput.BaseStream);
         _errors = TailAsync(_process.StandardError);
     }
@@ -88,7 +92,7 @@ internal sealed class Guestfish : IDisposable
     public void Finish(string command, string[] arguments, Action<Stream> receive)
     {
         Send(LineOf(command, arguments) + "\n");
-        _process.StandardInput.Close();
+        _input.Dispose();
         bool isCutOff = false;
         try { receive(_output); }
         catch (EndOfStreamException) { isCutOff = true; }
@@ -102,9 +106,11 @@ internal sealed class Guestfish : IDisposable
 
     public void Dispose()
     {
-        if (!_process.HasExited) { Kill(); }
-        _process.WaitForExit();
+        // Without its pipes the program ends by itself, and removes its own sockets, which a kill would leave.
+        _input.Dispose();
         _output.Dispose();
+        if (!_process.WaitForExit(EndTime)) { Kill(); }
+        _process.WaitForExit();
         _process.Dispose();
     }
 
@@ -123,7 +129,7 @@ internal sealed class Guestfish : IDisposable
 
     private void Send(string script)
     {
-        try { _process.StandardInput.BaseStream.Write(Encoding.ASCII.GetBytes(script)); }
+        try { _input.Write(Encoding.ASCII.GetBytes(script)); }
         catch (IOException) { throw Failure(); }
     }
 

@@ -35,7 +35,8 @@ internal sealed class LocalCopy(string top, Action<string> warn)
     public void WriteFile(Stream data, GuestFile file)
     {
         long seconds = Math.Clamp(file.ModifiedSeconds, 0, DateTimeOffset.MaxValue.ToUnixTimeSeconds());
-        Write(top, data, (UnixFileMode)(file.Mode & (long)Owner), DateTimeOffset.FromUnixTimeSeconds(seconds));
+        UnixFileMode mode = (UnixFileMode)(file.Mode & (long)Owner) | UnixFileMode.UserRead;
+        Write(top, data, mode, DateTimeOffset.FromUnixTimeSeconds(seconds));
         if (Bytes != file.SizeBytes) { throw new EndOfStreamException(); }
     }
 

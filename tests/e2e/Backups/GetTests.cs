@@ -61,7 +61,7 @@ public sealed class GetTests : IDisposable
     [NeedsTheory("xz")]
     [InlineData("SEND='echo cut'", 1, "has ended early")]
     [InlineData("SEND='echo text; echo libguestfs: error: broken >&2; exit 1'", 1, "guestfish: broken")]
-    [InlineData("SEND='kill $PPID; sleep 600'", 1, "interrupted")]
+    [InlineData("SEND='kill $PPID; sleep 60'", 1, "interrupted")]
     [InlineData("MORE='/dev/vg/lv: xfs'", 2, "--filesystem:\n  /dev/sda1  ext4\n  /dev/vg/lv  xfs")]
     public void A_failure_leaves_nothing(string setting, int code, string words)
     {
