@@ -6,7 +6,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Client.Backups;
-using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Restores;

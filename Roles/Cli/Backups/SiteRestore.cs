@@ -11,7 +11,6 @@ using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Restores;
 using Fastblock.Roles.Client.Sites;
-using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 
