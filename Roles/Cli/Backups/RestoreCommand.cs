@@ -52,7 +52,7 @@ internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec
             "fastblock backup restore vol/db@20270101-030000 vol/db --repo ./nas.repo",
             "fastblock backup restore vol rescue", "fastblock backup restore --all --repo ./nas.repo");
         Option[] ofOne = [RepoArguments.Series, OldKeys, Member, SpreadOption.Option],
-            ofMany = [SiteChoice.Cluster, SiteRestore.DryRun, SiteRestore.Yes];
+            ofMany = [SiteChoice.Cluster, SiteRestore.DryRun, SiteRestore.Yes, SiteRestore.Partial];
         return restore.With([source, target], [RepoArguments.Repo, SkipDamaged, .. ofOne, SiteRestore.All, .. ofMany,
             CopyOptions.WithoutRoom, CopyOptions.Rate, CopyOptions.NoProgress]).Does(parsed =>
         {

@@ -19,7 +19,8 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
 {
     private SiteView Site => targets.Site;
 
-    public async ReactorTask AddClientsAsync()
+    /// <param name="open">The images that this run makes or finishes.</param>
+    public async ReactorTask AddClientsAsync(HashSet<ImageSpec> open)
     {
         if (Site.Description.Clients.Count == 0) { return; }
         Dictionary<string, AuthClient> present = [];
@@ -29,9 +30,8 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
             return reply.AuthListResult is { More: true, Clients: [.., { } last] }
                 ? new() { AuthList = new() { Paged = true, After = last.Name } } : null;
         }), "clients");
-        HashSet<ImageSpec> described = [.. Site.Description.Images.Select(Site.NameOf)];
-        List<ImageSpec> strangers = [.. targets.Map.Images.Where(one => one is { IsNamed: true, Unfinished: null })
-            .Select(one => ImageSpec.Parse(targets.Map.FullName(one.Id))).Where(name => !described.Contains(name))
+        List<ImageSpec> strangers = [.. targets.Map.Images.Where(one => one.IsNamed)
+            .Select(one => ImageSpec.Parse(targets.Map.FullName(one.Id))).Where(name => !open.Contains(name))
             .DistinctBy(name => name.Pool)];
         foreach (AuthRecord client in Site.Description.Clients.Where(one => one.Keys.Count > 0))
         {
@@ -51,7 +51,7 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
                 out SubsystemInfo? present);
             if (present is not null && present.Serial != old.Serial)
             {
-                plan.Fail($"subsystem {name}: this cluster has another one of that name");
+                plan.FailSetting($"subsystem {name}: this cluster has another one of that name");
                 continue;
             }
             if (present is null) { AddCreation(old, name); }
@@ -64,7 +64,7 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         }
     }
 
-    /// <param name="strangers">For each pool that has any, an image that the description lacks.</param>
+    /// <param name="strangers">For each pool that has any, an image that this run does not restore.</param>
     private void AddClient(AuthRecord client, AuthClient? present, List<ImageSpec> strangers)
     {
         List<AuthGrantName> grants = [.. client.Grants.Select(NameOf).OfType<AuthGrantName>()];
@@ -76,7 +76,7 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         }
         else if (strangers.Find(image => grants.Exists(one => Covers(one, image))) is { } stranger)
         {
-            plan.Fail($"client {client.Name}: it would get {stranger}, which the lost cluster did not have");
+            plan.FailSetting($"client {client.Name}: it would get {stranger}, which this cluster has already");
         }
         else if (client.May == 0 && grants.Count == 0)
         {
@@ -99,7 +99,9 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         if (!client.Keys.Any(key => present.Keys.Contains(key.PublicKey)))
         {
             bool areAdmins = (client.May & present.May & (ulong)AuthRight.Admin) != 0;
-            (areAdmins ? plan.Notes : plan.Failures).Add($"client {client.Name} exists with another key, which stays");
+            string text = $"client {client.Name} exists with another key, which stays";
+            if (areAdmins) { plan.Notes.Add(text); }
+            else { plan.FailSetting(text); }
         }
         else if (missing.Count > 0)
         {
@@ -146,6 +148,8 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
             Serial = old.Serial,
             Hosts = { old.Hosts },
             AnyHost = old.AnyHost,
+            AllowedBy = old.AllowedBy,
+            Narrow = old.Narrow,
             Pool = Site.Pools.GetValueOrDefault(old.Pool)?.Name ?? "",
         },
     });

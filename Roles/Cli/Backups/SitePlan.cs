@@ -25,6 +25,9 @@ internal sealed class SitePlan(CopyRun run)
     /// <summary>What was not restored although it should be. The command then fails.</summary>
     public List<string> Failures { get; } = [];
 
+    /// <summary>True if a setting is among the failures. Finished images would never get it.</summary>
+    public bool LacksSettings { get; private set; }
+
     /// <summary>What the operator has to know or do.</summary>
     public List<string> Notes { get; } = [];
 
@@ -46,16 +49,25 @@ internal sealed class SitePlan(CopyRun run)
     public void Ask(string kind, string name, Func<ControlRequest> request) =>
         Add(kind, name, async () => _ = await run.Calls.AskAsync(request(), "refused"));
 
-    /// <summary>Adds a step that only reads, and is not shown.</summary>
+    /// <summary>Adds a step that only reads, and is not shown. Its failure ends the command.</summary>
     public void Refresh(Func<ReactorTask> step) => Add("", "", step);
 
+    /// <summary>Notes a volume that is not restored.</summary>
     public void Fail(string text) => Failures.Add(text);
+
+    public void FailSetting(string text)
+    {
+        Failures.Add(text);
+        LacksSettings = true;
+    }
 
     public async ReactorTask RunAsync()
     {
         foreach ((string kind, string name, Func<ReactorTask> step) in _steps)
         {
-            await TryAsync($"{kind}: {name}", step);
+            int failures = Failures.Count;
+            await (kind.Length == 0 ? step() : TryAsync($"{kind}: {name}", step));
+            LacksSettings |= Failures.Count > failures;
         }
     }
 

@@ -9,6 +9,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Access;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Client.Backups;
+using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Restores;
 using Fastblock.Roles.Client.Sites;
 using Fastblock.Roles.Shared.CommandLine;
@@ -35,6 +36,11 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
     public static readonly Option<bool> DryRun = new("--dry-run")
     {
         Description = "With a pool or --all: only show the plan.",
+    };
+
+    public static readonly Option<bool> Partial = new("--partial")
+    {
+        Description = "With a pool or --all: go on although some settings are refused. No repetition adds them later.",
     };
 
     /// <summary>Images or groups that are filled at once.</summary>
@@ -66,26 +72,46 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         int known = _plan.Failures.Count;
         if (!isDry && !_plan.IsEmpty)
         {
+            RequireSettings("nothing was done");
             await ConfirmAsync();
-            run.Aftermath = "repeat the command, which goes on from here";
-            await _plan.RunAsync();
-            await FillAsync();
-            run.Aftermath = "";
+            try { await CarryOutAsync(); }
+            finally { _plan.Failures.Skip(known).ToList().ForEach(failure => Notice.Tell($"not restored: {failure}")); }
         }
-        _plan.Failures.Skip(known).ToList().ForEach(failure => Notice.Tell($"not restored: {failure}"));
         PrintResult(isDry);
         return _plan.Failures.Count == 0 ? ExitCode.Ok : throw new OperatorException(ExitCode.Failed,
             $"{_plan.Failures.Count} of its parts {(isDry ? "cannot be" : "were not")} restored: see the lines above");
     }
 
+    private async ReactorTask CarryOutAsync()
+    {
+        run.Aftermath = "repeat the command, which goes on from here";
+        await _plan.RunAsync();
+        run.Aftermath = "";
+        RequireSettings("no image was filled");
+        run.Aftermath = "repeat the command, which goes on from here";
+        await FillAsync();
+        run.Aftermath = "";
+    }
+
+    private void RequireSettings(string outcome)
+    {
+        if (!_plan.LacksSettings || run.Parsed.GetValue(Partial)) { return; }
+        throw new OperatorException(ExitCode.WrongState, $"{outcome}, since some settings cannot be restored: mend "
+            + "what the lines above name, and repeat the command, or go on without them with --partial");
+    }
+
     private async ReactorTask MakePlanAsync()
     {
-        List<SiteVolume> volumes = await new SiteVolumes(repo, site, _plan).ListAsync(pools?.From);
-        _open = volumes.FindAll(IsOpen);
-        _targets.Open.UnionWith(_open.Select(one => one.Image?.Id).OfType<ulong>());
         BackupSetupResult setup = await BackupQueries.SetupAsync(run.Step());
         RepoRecord? described = site.RecordOf(repo);
-        if (pools is null && described is not null && setup.Repos.All(one => one.Record.Uuid != described.Uuid))
+        bool isFirstRun = pools is null && setup.Repos.All(one => one.Record.Uuid != repo.Access.Uuid);
+        List<SiteVolume> volumes = await new SiteVolumes(repo, site, _plan).ListAsync(pools?.From);
+        // The first run with a second repository finds the images of the first.
+        bool mayKeep = !isFirstRun || setup.Repos.Count > 0;
+        _open = volumes.FindAll(one => IsOpen(one, mayKeep));
+        DropMixedGroups(volumes);
+        _targets.Open.UnionWith(_open.Select(one => one.Image?.Id).OfType<ulong>());
+        if (isFirstRun && described is not null)
         {
             RepoAddCommand add = new(run, described.Name, setup, run.Parsed.GetValue(RepoArguments.Repo));
             _plan.Add("repository", described.Name, async () => _ = await add.RunAsync());
@@ -102,7 +128,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         {
             _plan.Add("images", $"{_targets.Local(volume.Name)}", () => MakeAsync(volume));
         }
-        _plan.Refresh(_targets.RefreshAsync);
+        _plan.Refresh(RequireOwnImagesAsync);
         settings.AddLimits();
         HashSet<ulong> groups = settings.AddGroups();
         if (pools is not null) { return; }
@@ -112,24 +138,51 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         settings.AddPlansAndMirrors(setup, described, await BackupQueries.SeriesAsync(run.Step(), new()), WillExist);
         SiteAccess access = new(run, _targets, _plan);
         access.AddSubsystems();
-        await access.AddClientsAsync();
+        await access.AddClientsAsync([.. _open.Select(one => one.Name)]);
 
         bool WillExist(ulong image, ulong group) => group != 0 ? groups.Contains(group)
             : image == 0 || _targets.Open.Contains(image) || _targets.Find(pool: 0, image, group: 0) is not null;
     }
 
     /// <summary>True if the image is missing, or is one that an earlier run has left unfinished.</summary>
-    private bool IsOpen(SiteVolume volume)
+    /// <param name="mayKeep">False if no earlier run can have finished an image.</param>
+    private bool IsOpen(SiteVolume volume, bool mayKeep)
     {
         RestoredImage image = ImageOf(volume);
         if (image.Left is null || image.IsLeftOwn) { return true; }
         (long, ulong) found = (image.Left.SizeBytes, image.Left.Encryption?.Check ?? 0);
-        if (image.Left.Unfinished is null && found == (volume.Saved.SizeBytes, volume.Saved.Record.KeyCheck))
+        bool isFilled = image.Left is { Unfinished: null, MayHaveData: true };
+        if (mayKeep && isFilled && found == (volume.Saved.SizeBytes, volume.Saved.Record.KeyCheck))
         {
             _plan.Kept.Add($"{image.Spec}");
         }
         else { _plan.Fail($"{image.Spec}: there is another image of that name, and a restore overwrites none"); }
         return false;
+    }
+
+    /// <summary>Leaves out the members of a group whose other members were finished from an older backup.</summary>
+    private void DropMixedGroups(List<SiteVolume> volumes)
+    {
+        HashSet<SiteVolume> open = new(_open, ReferenceEqualityComparer.Instance);
+        HashSet<SeriesFolder> begun =
+            [.. volumes.Where(one => !open.Contains(one)).Select(one => one.Backup.Head.Folder)];
+        _ = _open.RemoveAll(volume =>
+        {
+            RestoredImage image = ImageOf(volume);
+            bool isMixed = begun.Contains(volume.Backup.Head.Folder) && image.IsLeftOwn && !image.IsOfSameBackup;
+            if (isMixed) { _plan.Fail($"{image.Spec}: its group has a newer backup by now: remove all its images"); }
+            return isMixed;
+        });
+    }
+
+    /// <summary>The following steps go by names, and must not reach an image that somebody has made meanwhile.
+    /// </summary>
+    private async ReactorTask RequireOwnImagesAsync()
+    {
+        await _targets.RefreshAsync();
+        RestoredImage? taken = _open.Select(ImageOf).FirstOrDefault(one => one.Left is not null && !one.IsLeftOwn);
+        if (taken is null) { return; }
+        throw new OperatorException(ExitCode.Exists, $"another command has made an image '{taken.Spec}' meanwhile");
     }
 
     private RestoredImage ImageOf(SiteVolume volume) =>
@@ -178,7 +231,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
             foreach (RestoredImage image in images)
             {
                 await image.OwnLeftAsync();
-                await image.PrepareAsync(wantsOldKeys: false);
+                await image.PrepareAsync(wantsOldKeys: true); // those of the newest backup
                 await image.FillAsync(meter, run.Parsed.GetValue(RestoreCommand.SkipDamaged));
             }
             foreach (RestoredImage image in images)

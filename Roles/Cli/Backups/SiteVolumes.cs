@@ -63,7 +63,13 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
         foreach (ChosenBackup late in _newest.Where(one => IsLate(one, described)).OrderBy(one => one.Entry.TakenMs))
         {
             ImageSpec name = new(late.Member!.Pool, late.Member.Name);
-            if (pool is null || name.Pool == pool) { volumes[name] = new SiteVolume(name, Image: null, late); }
+            if (pool is not null && name.Pool != pool) { continue; }
+            if (volumes.TryGetValue(name, out SiteVolume? older))
+            {
+                plan.Fail($"{name}: a newer image has taken that name; the older one is {older.Backup} in series "
+                    + older.Backup.Head.Folder.IdText);
+            }
+            volumes[name] = new SiteVolume(name, Image: null, late);
         }
         HashSet<string> current = [.. _series.Select(one => one.Folder)];
         foreach (SeriesFolder folder in folders.Where(one => _faults.ContainsKey(one) && !current.Contains($"{one}")))
@@ -101,7 +107,10 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
             catch (DamageException damage) { _faults[folder] = damage.Message; }
         }
         if (series?.Damage is { } fault) { _faults[folder] = fault; }
-        else if (series is not null && !_faults.ContainsKey(folder)) { _ = _readable.Add(folder); }
+        else if (series is { Head: { File: not null, IsRemoved: false } } && !_faults.ContainsKey(folder))
+        {
+            _ = _readable.Add(folder);
+        }
     }
 
     /// <returns>Null if the image has no backup that may be used. The plan then says why.</returns>
@@ -116,7 +125,10 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
         }
         // The members of a group come from one moment, even if one has a newer backup of its own.
         ulong group = covering.Find(one => one is { Group: not 0, Planned: true })?.Lineage ?? 0;
+        // After a forced promotion, the former primary may have written later backups of its own data.
         ChosenBackup? best = found.Where(one => IsOwnHistory(one.Head.Folder, covering))
+            .GroupBy(one => one.Head.Folder.Lineage)
+            .Select(lineage => lineage.MaxBy(one => (one.Head.Folder.Era, one.Entry.TakenMs))!)
             .MaxBy(one => (one.Head.Folder.Lineage == group, one.Entry.TakenMs));
         if (best is null) { plan.Unprotected.Add($"{name}"); }
         else if (best.Entry.Differs)

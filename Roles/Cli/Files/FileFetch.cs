@@ -18,6 +18,10 @@ namespace Fastblock.Roles.Cli.Files;
 /// writes the copy.</summary>
 internal sealed class FileFetch(string path, string destinationPath)
 {
+    /// <summary>Longest time without a read of the backup, or a byte of the copy. An emulated boot takes minutes.
+    /// </summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
+
     private readonly Lock _lock = new();
 
     /// <summary>The program while it runs.</summary>
@@ -41,6 +45,14 @@ internal sealed class FileFetch(string path, string destinationPath)
             $"'{image.Name}' cannot be read at byte {io.OffsetBytes}, so nothing is saved: {error.Message}"));
         using Destination destination = new(destinationPath);
         LocalCopy copy = new(destination.Draft, Notice.Tell);
+        (long, long) progress = (-1, -1);
+        using Timer watch = new(_ =>
+        {
+            (long, long) before = progress;
+            progress = (image.Reads, copy.Bytes);
+            if (progress != before) { return; }
+            Abort(new OperatorException(ExitCode.Timeout, "guestfish hangs, perhaps on a corrupt file system"));
+        }, null, Patience, Patience);
         DirectoryInfo scratch = MakeScratch();
         try
         {

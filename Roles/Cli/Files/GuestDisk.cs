@@ -42,8 +42,7 @@ internal sealed class GuestDisk(Guestfish fish, string backup, Action<string> wa
             MountSystem(root);
             return;
         }
-        _root = Choose(chosen);
-        _ = fish.Ask("mount-ro", _root, "/");
+        MountRoot(Choose(chosen));
     }
 
     /// <summary>Finds a regular file or a folder. Symbolic links are followed within the guest.</summary>
@@ -85,22 +84,31 @@ internal sealed class GuestDisk(Guestfish fish, string backup, Action<string> wa
     private static bool IsWithin(string path, string folder) =>
         (path + "/").StartsWith(folder.TrimEnd('/') + "/", StringComparison.Ordinal);
 
+    private void MountRoot(string device)
+    {
+        _root = device;
+        if (fish.Try("vfs-type", device) == "ntfs")
+        {
+            throw new OperatorException(ExitCode.WrongState, $"'{backup}' has NTFS, whose journal only Windows "
+                + "replays: restore the image, and attach it to a guest");
+        }
+        _ = fish.Ask("mount-ro", device, "/");
+    }
+
     private void MountSystem(string root)
     {
-        _root = root;
-        _ = fish.Ask("mount-ro", root, "/");
+        MountRoot(root);
+        // Inspection silently omits the file systems of other disks, so only the fstab itself tells what is missing.
+        Fstab fstab = new(Lines(fish.Try("head-n", "1000", "/etc/fstab")));
         foreach ((string point, string device) in
             Pairs(fish.Ask("inspect-get-mountpoints", root)).OrderBy(one => one.Key.Length))
         {
-            if (point != "/") { _ = fish.Try("mount-ro", device, point); }
+            if (point != "/" && fstab.IsSureOf(point)) { _ = fish.Try("mount-ro", device, point); }
         }
-        // Inspection silently omits the file systems of other disks, so only the fstab itself tells what is missing.
-        string[] mounted = ["/", .. Pairs(fish.Ask("mountpoints")).Select(one => one.Value)];
-        _absent = [.. Lines(fish.Try("head-n", "1000", "/etc/fstab"))
-            .Select(line => line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
-            .Where(fields => fields is [[not '#', ..], ['/', ..], ..])
-            .Select(fields => "/" + fields[1].Trim('/').Replace("\\040", " ", StringComparison.Ordinal))
-            .Except(mounted)];
+        string[] mounted = ["/", .. Pairs(fish.Ask("mountpoints")).Select(one => Resolve(one.Value))];
+        _absent = [.. fstab.Points.Select(Resolve).Except(mounted)];
+
+        string Resolve(string point) => fish.Try("realpath", point) is [_, ..] real ? real : point;
     }
 
     /// <summary>Refuses what lies beneath an unused mount point: an empty folder, or old files that the guest does not

@@ -60,8 +60,12 @@ internal sealed class BackupImage : IImage
 
     public int Outstanding => _running + _waiting.Count;
 
+    /// <summary>I/Os so far.</summary>
+    public long Reads { get; private set; }
+
     public void Submit(ImageIo io)
     {
+        Reads++;
         _waiting.Enqueue(io);
         if (_running < MaxRunning) { ServeAsync().Start(); }
     }

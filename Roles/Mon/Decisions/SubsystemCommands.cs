@@ -67,6 +67,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             AnyHost = request.AnyHost,
             CreatedMillis = wallMillis,
         };
+        if (key is null or { IsAdmin: true } && request.AllowedBy.Length <= ClusterLimits.MaxNameChars)
+        {
+            made = made with { AllowedBy = request.AllowedBy, IsNarrow = request.Narrow };
+        }
         return Put(Owners.ChangedBy(made, key, letsIn: made.AnyHost || hosts.Count > 0));
     }
 

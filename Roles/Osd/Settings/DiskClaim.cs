@@ -119,11 +119,12 @@ internal sealed record DiskClaim(MachineMark Own, string? Host, bool IsForced)
         bool isOwn = found is { State: MarkState.Released } && !IsRival(found);
         if (!isOwn)
         {
-            // The contender stands in for a user's mark that cannot be read.
-            MachineMark? last = found ?? await MachineMark.ReadAsync(device, MarkPlace.Contender, label.Device);
+            // Another contender stands in for a user's mark that cannot be read.
+            MachineMark? contender = await MachineMark.ReadAsync(device, MarkPlace.Contender, label.Device);
+            MachineMark? last = found ?? (IsRival(contender) ? contender : null);
             OsdInfo? osd = await ask();
             Require(label.NodeId, last, osd);
-            isOwn = found is null && !IsRival(last) && LastMachineOf(osd) == Own.Machine;
+            isOwn = last is null && LastMachineOf(osd) == Own.Machine;
             // A needless contender would stop the winner's next start after a crash.
             await RequireUnchangedAsync();
         }

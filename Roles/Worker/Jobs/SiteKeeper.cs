@@ -105,7 +105,11 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
         {
             throw new StoreException(error.Fault, $"its description of this cluster is out of date: {error.Message}");
         }
-        catch (StoreException) { } // a cluster that only restores or mirrors may lack the right to write
+        catch (StoreException error)
+        {
+            // A cluster that only restores or mirrors may lack the right to write. An outage is tried again.
+            if (error.Fault is not StoreFault.Denied) { return; }
+        }
         _storedHash = _hash;
         _checkDueNanos = context.Reactor.NowNanos + context.DescriptionCheckNanos;
     }

@@ -1,8 +1,12 @@
 using System;
 using System.Diagnostics;
+using System.IO;
 using System.Linq;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
@@ -35,13 +39,14 @@ public sealed partial class SiteRestoreTests
         fastblock repo add nas $PWD/nas --out nas.repo
         for x in vol fast acme; do fastblock backup plan add $x --keep last=5; done
         fastblock backup plan add vol/db --group --every 2h; fastblock backup now vol/db --group
-        for x in vol/gone vol/secret acme/disk; do fastblock backup now $x; done
+        for x in vol/demo vol/gone vol/secret acme/disk; do fastblock backup now $x; done
         fastblock image rm vol/gone; fastblock image rename acme/disk acme/renamed
         """;
 
     /// <summary>All listings, of which <see cref="OwnFields"/> differ between clusters.</summary>
     private const string Listings = """
-        fastblock pool ls --json; fastblock pool limit fast --json; fastblock image limit vol/a --json
+        fastblock pool ls --json | grep -v '"images"'; fastblock image ls --json | grep '"name"' | grep -v own | sort
+        fastblock pool limit fast --json; fastblock image limit vol/a --json
         fastblock image label acme/renamed --json; fastblock group ls --json; fastblock snap schedule ls --json
         fastblock backup plan ls --json; fastblock subsystem ls web --json
         fastblock auth ls | grep '^guest\|^tenant\|^prom' | sed 's/  */ /g; s/ [^ ]* ago.*//; s/ never.*//'
@@ -59,6 +64,7 @@ public sealed partial class SiteRestoreTests
         Assert.Matches("vol/gone .* deleted +ok\n", a.Run("fastblock backup ls"));
         Assert.Matches("vol/secret .* live +ok\n", a.Run("fastblock backup ls"));
 
+        b.Run("fastblock image rename vol/demo vol/own");
         b.Try(Restore(a, "") + " < /dev/null").Refused(2, "--yes");
         Assert.DoesNotContain("acme", b.Run("fastblock pool ls"), StringComparison.Ordinal);
         using (Process slow = b.Start($"exec {Restore(a, "--yes --rate 1M")}"))
@@ -90,17 +96,19 @@ public sealed partial class SiteRestoreTests
             fastblock auth add all --read vol --out all.key
             fastblock repo add nas $PWD/nas --out nas.repo; for x in x y z; do fastblock backup now vol/$x; done
             """);
-        Shell.Until("the description", () => b.Try(Restore(a, "--dry-run")).Output.Contains("vol/x, vol/y, vol/z"));
+        Shell.Until("the description", () => IsDescribed(a));
         a.Run("""
             fastblock backup restore vol rescue --yes
             fastblock image export rescue/z - | cmp - <(fastblock image export vol/z -)
             series=$(fastblock backup ls vol/z --json | sed -n 's/.*"series": "\(.*\)",/\1/p' | head -1)
-            rm nas/series/*-$series/manifest-*
+            rm nas/series/*-$series/{manifest,catalog}-*
             """);
         b.Run("fastblock image create vol/x --size 1M; fastblock image create vol/private --size 1M");
-        CommandResult restored = b.Try(Restore(a, "--yes"));
+        b.Try(Restore(a, "--yes")).Refused(5, "client all: it would get vol/");
+        b.Try("fastblock image info vol/y").Refused(3, "no image");
+        CommandResult restored = b.Try(Restore(a, "--yes --partial"));
         restored.Refused(1, "vol/z: series");
-        Assert.Contains("client all: it would get vol/private", restored.Error, StringComparison.Ordinal);
+        Assert.Contains("vol/x: there is another image", restored.Error, StringComparison.Ordinal);
         Assert.Matches("without a backup in this repository: .*vol/w", restored.Error);
         string rights = b.Run("fastblock auth ls | grep ^one");
         Assert.Contains("vol/y", rights, StringComparison.Ordinal);
@@ -132,6 +140,19 @@ public sealed partial class SiteRestoreTests
         a.Run("mv nas/keys keys");
         Assert.NotEqual(0, a.Try("fastblock image export vol/x@latest x.raw --repo 1.repo").Code);
         a.Try("fastblock repo add nas --from 1.repo").Refused(4, "another key");
+    }
+
+    /// <summary>True once the description knows that three series have backups.</summary>
+    private static bool IsDescribed(BackupRig site)
+    {
+        if (site.Try("ls nas/sites/*/[0-9a-f]* | tail -1").Output.Trim() is not ['n', ..] file) { return false; }
+        try
+        {
+            byte[] plain = Envelope.Open(RepoFile.Read(site.PathOf("nas.repo")), file["nas/".Length..],
+                File.ReadAllBytes(site.PathOf(file)));
+            return SiteDescription.Parser.ParseFrom(plain).Series.Count(series => series.HasBackups) == 3;
+        }
+        catch (FileNotFoundException) { return false; } // it was just replaced
     }
 
     private static string Restore(BackupRig lost, string options) =>
