@@ -128,6 +128,7 @@ public sealed class CommandRightsTests
         ("?trash rm vol/older", "manage admin"),
         ("?trash purge vol", "read write manage see admin"), // each key empties the part that it sees
         ("repo add r SHARED/r --out SHARED/r.repo", "admin"),
+        ("?repo rotate r --out SHARED/r2.repo", "admin"),
         ("repo ls", "see admin"),
         ("?backup plan add vol/write --to r", "admin"),
         ("backup plan ls", "see admin"),

@@ -138,20 +138,20 @@ public sealed class MirrorTests
             fastblock image create vol/x --size 1M; fastblock repo add safe $PWD/safe --out safe.repo
             fastblock backup plan add vol --every 10s --keep last=9; fastblock backup now vol/x
             """);
-        b.Run($"fastblock repo add safe --from {a.PathOf("safe.repo")}");
+        b.Run($"fastblock image rename vol/demo vol/own; fastblock repo add safe --from {a.PathOf("safe.repo")}");
         Shell.Until("the description", () => b.Try("fastblock mirror add vol --from safe --site lyon").Code == 0);
         b.Try("fastblock repo rm safe").Refused(5, "the mirror of pool vol");
         a.Run($"fastblock image create vol/y --size 1M; {Write}");
         a.Try("fastblock mirror demote vol").Refused(5, "vol/y");
-        UntilFollowed(a, volumes: 2);
+        UntilFollowed(a, volumes: 3);
         string sums = SumOf(a, "vol/$x");
         a.Run("fastblock mirror demote vol --site paris");
-        Assert.Equal(2, b.Try("fastblock mirror promote vol --json").Json().GetProperty("volumes").GetArrayLength());
+        Assert.Equal(3, b.Try("fastblock mirror promote vol --json").Json().GetProperty("volumes").GetArrayLength());
         Assert.Equal(sums, SumOf(b, "vol/$x"));
         Assert.Matches("^KIND.*\npool +vol .* last=9 .*\n$", b.Run("fastblock backup plan ls"));
 
         b.Run($"fastblock image create vol/z --size 1M; {Write}");
-        UntilFollowed(b, volumes: 3);
+        UntilFollowed(b, volumes: 5);
         sums = SumOf(b, "vol/$x");
         b.Run("fastblock mirror demote vol");
         a.Run("fastblock mirror promote vol; fastblock image export vol/z z.raw");

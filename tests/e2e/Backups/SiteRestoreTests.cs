@@ -48,7 +48,7 @@ public sealed partial class SiteRestoreTests
         fastblock pool ls --json | grep -v '"images"'; fastblock image ls --json | grep '"name"' | grep -v own | sort
         fastblock pool limit fast --json; fastblock image limit vol/a --json
         fastblock image label acme/renamed --json; fastblock group ls --json; fastblock snap schedule ls --json
-        fastblock backup plan ls --json; fastblock subsystem ls web --json
+        fastblock backup plan ls --json; fastblock subsystem ls web --json | grep -v by-id
         fastblock auth ls | grep '^guest\|^tenant\|^prom' | sed 's/  */ /g; s/ [^ ]* ago.*//; s/ never.*//'
         for x in vol/a fast/log acme/renamed; do fastblock image export $x - | sha256sum; done
         fastblock image export vol/secret - --image-key "$KEYS/secret.key" --plain | sha256sum
@@ -107,7 +107,8 @@ public sealed partial class SiteRestoreTests
         b.Try(Restore(a, "--yes")).Refused(5, "client all: it would get vol/");
         b.Try("fastblock image info vol/y").Refused(3, "no image");
         CommandResult restored = b.Try(Restore(a, "--yes --partial"));
-        restored.Refused(1, "vol/z: series");
+        Assert.Equal(1, restored.Code);
+        Assert.Contains("vol/z: series", restored.Error, StringComparison.Ordinal);
         Assert.Contains("vol/x: there is another image", restored.Error, StringComparison.Ordinal);
         Assert.Matches("without a backup in this repository: .*vol/w", restored.Error);
         string rights = b.Run("fastblock auth ls | grep ^one");

@@ -184,7 +184,8 @@ internal abstract class RepoScenario : Scenario
     {
         string folder = $"sites/{SeriesFolder.SiteOf(site.ClusterUuid):x16}/";
         Until("the description is current", WhyStale);
-        if (!Any(true, false)) { return; }
+        // A cluster without backups leaves no new description.
+        if (site.Watch.Store.Backups.Series.Count == 0 || !Any(true, false)) { return; }
         Store.Lose(Store.Under(folder).Last());
         Until("the lost description is written again", WhyStale);
 
