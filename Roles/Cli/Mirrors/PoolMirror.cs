@@ -23,6 +23,9 @@ internal sealed class PoolMirror(CopyRun run, string pool)
     /// <summary>Volumes at once. Most of their time is spent waiting for a worker.</summary>
     private const int AtOnce = 16;
 
+    /// <summary>Most images that a refusal names.</summary>
+    private const int MaxNamed = 8;
+
     private readonly List<(string Text, Action<Utf8JsonWriter> Fields)> _results = [];
     private readonly List<(string Name, OperatorException Error)> _failures = [];
 
@@ -110,13 +113,19 @@ internal sealed class PoolMirror(CopyRun run, string pool)
     private void RequireAllMirrored(List<SeriesStatus> volumes)
     {
         HashSet<ulong> mirrored = [.. volumes.SelectMany(one => one.Record.Base?.Images ?? [])];
-        string[] left = [.. Map.Images.Where(image => image is { IsNamed: true, IsEmptied: false, IsStandby: false })
-            .Where(image => !mirrored.Contains(image.Id.Value)).Select(image => Map.FullName(image.Id))
-            .Where(name => name.Split('/')[0] == pool)];
-        if (left.Length == 0) { return; }
-        throw new OperatorException(ExitCode.WrongState, $"nothing was demoted, since no standby is known of "
-            + $"{string.Join(", ", left.Take(8))}{(left.Length > 8 ? $" and {left.Length - 8} more" : "")}: wait for "
-            + "the next backup of a new image, or demote the volumes one by one");
+        Refuse(image => !mirrored.Contains(image.Id.Value), "have no known standby",
+            "wait for the next backup of a new image, or demote the volumes one by one");
+        Refuse(image => image.HasWriters, "have writers", "stop them, or run 'fastblock image fence' for dead ones");
+
+        void Refuse(Func<ImageInfo, bool> isLeft, string why, string advice)
+        {
+            string[] names = [.. Map.Images.Where(one => one is { IsNamed: true, IsEmptied: false, IsStandby: false })
+                .Where(isLeft).Select(image => Map.FullName(image.Id)).Where(name => name.Split('/')[0] == pool)];
+            if (names.Length == 0) { return; }
+            string more = names.Length > MaxNamed ? $", and {names.Length - MaxNamed} more" : "";
+            throw new OperatorException(ExitCode.WrongState, $"nothing was demoted, since these images {why}: "
+                + $"{string.Join(", ", names.Take(MaxNamed))}{more}; {advice}");
+        }
     }
 
     /// <summary>Gives a pool without a plan that of the primary's pool. Each volume would otherwise get its own, and

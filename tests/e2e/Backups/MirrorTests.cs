@@ -133,30 +133,33 @@ public sealed class MirrorTests
     [Fact]
     public void A_pool_switches_and_back_and_new_volumes_follow_at_both_sites()
     {
+        const string Pool = "fastblock pool create app --replicas 1 --pgs 2 --failure-domain osd";
+        const string Change = "for x in x y; do fastblock bench rw app/$x --rw randwrite --time 0.1; done";
         using BackupRig a = new(), b = new();
-        a.Run("""
-            fastblock image create vol/x --size 1M; fastblock repo add safe $PWD/safe --out safe.repo
-            fastblock backup plan add vol --every 10s --keep last=9; fastblock backup now vol/x
+        a.Run($"""
+            {Pool}
+            fastblock image create app/x --size 1M; fastblock repo add safe $PWD/safe --out safe.repo
+            fastblock backup plan add app --every 10s --keep last=9; fastblock backup now app/x
             """);
-        b.Run($"fastblock image rename vol/demo vol/own; fastblock repo add safe --from {a.PathOf("safe.repo")}");
-        Shell.Until("the description", () => b.Try("fastblock mirror add vol --from safe --site lyon").Code == 0);
-        b.Try("fastblock repo rm safe").Refused(5, "the mirror of pool vol");
-        a.Run($"fastblock image create vol/y --size 1M; {Write}");
-        a.Try("fastblock mirror demote vol").Refused(5, "vol/y");
-        UntilFollowed(a, volumes: 3);
-        string sums = SumOf(a, "vol/$x");
-        a.Run("fastblock mirror demote vol --site paris");
-        Assert.Equal(3, b.Try("fastblock mirror promote vol --json").Json().GetProperty("volumes").GetArrayLength());
-        Assert.Equal(sums, SumOf(b, "vol/$x"));
-        Assert.Matches("^KIND.*\npool +vol .* last=9 .*\n$", b.Run("fastblock backup plan ls"));
+        b.Run($"{Pool}; fastblock repo add safe --from {a.PathOf("safe.repo")}");
+        Shell.Until("the description", () => b.Try("fastblock mirror add app --from safe --site lyon").Code == 0);
+        b.Try("fastblock repo rm safe").Refused(5, "the mirror of pool app");
+        a.Run($"fastblock image create app/y --size 1M; {Change}");
+        a.Try("fastblock mirror demote app").Refused(5, "app/y");
+        UntilFollowed(a, volumes: 2);
+        string sums = SumOf(a, "app/$x");
+        a.Run("fastblock mirror demote app --site paris");
+        Assert.Equal(2, b.Try("fastblock mirror promote app --json").Json().GetProperty("volumes").GetArrayLength());
+        Assert.Equal(sums, SumOf(b, "app/$x"));
+        Assert.Matches("^KIND.*\npool +app .* last=9 .*\n$", b.Run("fastblock backup plan ls"));
 
-        b.Run($"fastblock image create vol/z --size 1M; {Write}");
-        UntilFollowed(b, volumes: 5);
-        sums = SumOf(b, "vol/$x");
-        b.Run("fastblock mirror demote vol");
-        a.Run("fastblock mirror promote vol; fastblock image export vol/z z.raw");
-        Assert.Equal(sums, SumOf(a, "vol/$x"));
-        b.Run("fastblock mirror test vol; fastblock image info vol/try-z; fastblock mirror rm vol");
+        b.Run($"fastblock image create app/z --size 1M; {Change}");
+        UntilFollowed(b, volumes: 3);
+        sums = SumOf(b, "app/$x");
+        b.Run("fastblock mirror demote app");
+        a.Run("fastblock mirror promote app; fastblock image export app/z z.raw");
+        Assert.Equal(sums, SumOf(a, "app/$x"));
+        b.Run("fastblock mirror test app; fastblock image info app/try-z; fastblock mirror rm app");
         Assert.Equal(0, b.Try("fastblock mirror ls --json").Json().GetArrayLength());
     }
 
