@@ -51,24 +51,29 @@ internal static class AuthRefreshCommand
         {
             throw new OperatorException(ExitCode.Usage, $"{NewCluster.Name} needs --mon, with the new monitors");
         }
-        bool asJson = parsed.GetValue(CommonOptions.Json);
+        List<string> refused = [];
         foreach (string path in paths)
         {
             KeyFile key =
                 KeyReader.Read(path, out _) with { Cluster = uuid, Authority = authority, Mons = places.Mons };
             KeyPlaces own = places.With(new FoundKey(key, path, IsNamed: true));
-            _ = ClusterSession.Run(config with { Cluster = config.Cluster with { KeyPlaces = own } }, asJson,
-                CommonOptions.TimeoutOf(parsed), async session =>
-            {
-                List<string> mons = MonsFile.MembersOf((await session.LayoutAsync()).Cluster!);
-                Rewrite(path, key with { Mons = mons });
-                CommandOutput.PrintObject(asJson, json => CommandOutput.WriteStrings(json, "mons", mons),
-                    $"{path} names cluster {uuid} at {string.Join(", ", mons)}");
-                return ExitCode.Ok;
-            });
+            try { Move(parsed, config with { Cluster = config.Cluster with { KeyPlaces = own } }, path, key); }
+            catch (OperatorException error) when (error.Code is ExitCode.Permission) { refused.Add(error.Message); }
         }
-        return ExitCode.Ok;
+        return refused.Count == 0 ? ExitCode.Ok : throw new OperatorException(ExitCode.Permission,
+            $"{refused.Count} of the files stay as they are: {string.Join("; ", refused)}");
     }
+
+    private static void Move(ParseResult parsed, FastblockConfig config, string path, KeyFile key) =>
+        _ = ClusterSession.Run(config, parsed.GetValue(CommonOptions.Json), CommonOptions.TimeoutOf(parsed),
+            async session =>
+        {
+            List<string> mons = MonsFile.MembersOf((await session.LayoutAsync()).Cluster!);
+            Rewrite(path, key with { Mons = mons });
+            CommandOutput.PrintObject(session.Json, json => CommandOutput.WriteStrings(json, "mons", mons),
+                $"{path} names cluster {key.Cluster} at {string.Join(", ", mons)}");
+            return ExitCode.Ok;
+        });
 
     private static (Guid Uuid, PublicKey Authority) ParseCluster(string text) =>
         text.Trim().Split(':') is [string id, { Length: 2 * PublicKey.SizeBytes } digits]

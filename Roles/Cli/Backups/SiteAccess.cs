@@ -19,6 +19,10 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
 {
     private SiteView Site => targets.Site;
 
+    /// <summary>True if an earlier run has made all settings. Access that is missing now was taken away since.
+    /// </summary>
+    private bool IsRepeated => plan.Kept.Count > 0;
+
     /// <param name="open">The images that this run makes or finishes.</param>
     public async ReactorTask AddClientsAsync(HashSet<ImageSpec> open)
     {
@@ -54,8 +58,13 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
                 plan.FailSetting($"subsystem {name}: this cluster has another one of that name");
                 continue;
             }
+            if (present is null && IsRepeated)
+            {
+                plan.Notes.Add($"subsystem {name} is not made, since it may have been removed after an earlier run");
+                continue;
+            }
             if (present is null) { AddCreation(old, name); }
-            AddSecuredHosts(old, name, present);
+            if (!IsRepeated) { AddSecuredHosts(old, name, present); }
             foreach (NamespaceRecord volume in old.Namespaces)
             {
                 if (present?.TryGetNamespace(volume.Nsid, out _) is true) { continue; }
@@ -77,6 +86,10 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         else if (strangers.Find(image => grants.Exists(one => Covers(one, image))) is { } stranger)
         {
             plan.FailSetting($"client {client.Name}: it would get {stranger}, which this cluster has already");
+        }
+        else if (IsRepeated && (client.May != 0 || grants.Exists(one => one.Image.Length == 0)))
+        {
+            plan.Notes.Add($"client {client.Name} is not added, since it may have been removed after an earlier run");
         }
         else if (client.May == 0 && grants.Count == 0)
         {

@@ -293,7 +293,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         {
             if (isDry) { return; }
             output.WriteLine($"images: {_restored} restored, {_plan.Kept.Count} left as they were, "
-                + $"{_plan.Unprotected.Count} without a backup");
+                + $"{_plan.Unprotected.Count} without a backup; failures: {_plan.Failures.Count}");
             if (refresh.Length > 0) { output.WriteLine($"old key files work here after:\n    {refresh}"); }
         });
     }

@@ -30,36 +30,16 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
         {
             plan.Notes.Add($"pool {name} exists, and keeps its other replicas, failure domain or class");
         }
-        // The settings of a pool in use are its operator's.
-        if (old is not null && HasFinishedImages(old)) { return; }
-        const string Kind = "settings of pools";
-        if (pool.GraceMs != (old?.GraceMillis ?? -1) || pool.MaxLockMs != old!.MaxLockMillis)
+        List<ControlRequest> changes = ChangesOf(pool, name, old, neededBytes);
+        if (old is null || !HasFinishedImages(old))
         {
-            plan.Ask(Kind, name,
-                () => new() { PoolKeep = new() { Name = name, GraceMs = pool.GraceMs, MaxLockMs = pool.MaxLockMs } });
+            changes.ForEach(change => plan.Ask("settings of pools", name, () => change));
         }
-        if (pool.Bands != old?.HasBands)
+        else if (changes.Count > 0)
         {
-            plan.Ask(Kind, name, () => new() { PoolSet = new() { Name = name, Bands = pool.Bands } });
-        }
-        if (pool.Limits.Count > 0 && !IoLimits.Read(pool.Limits).IsSame(old?.Limits ?? IoLimits.None))
-        {
-            plan.Ask(Kind, name, () => new() { PoolLimit = new() { Pool = name, Set = { pool.Limits } } });
-        }
-        PoolQuotaRequest quota = new()
-        {
-            Name = name,
-            MaxUsedBytes = Fit(pool.MaxUsedBytes, neededBytes.Data + (neededBytes.Data / 8), name, "--max-used"),
-            MaxProvisionedBytes = Fit(pool.MaxProvisionedBytes, neededBytes.Sizes, name, "--max-provisioned"),
-        };
-        bool hasQuota = old is { MaxUsedBytes: > 0 } or { MaxProvisionedBytes: > 0 };
-        if (!hasQuota && quota is not { MaxUsedBytes: 0, MaxProvisionedBytes: 0 })
-        {
-            plan.Ask(Kind, name, () => new() { PoolQuota = quota });
-        }
-        if (pool.TenantPerMille > 0 && old is not { IsTenant: true })
-        {
-            plan.Ask(Kind, name, () => new() { PoolTenant = new() { Name = name, PerMille = pool.TenantPerMille } });
+            string text = $"pool {name} has images already, and keeps its other limits, quotas, tenant or trash";
+            if (targets.IsWholeSite) { plan.FailSetting(text); }
+            else { plan.Notes.Add(text); }
         }
     }
 
@@ -156,13 +136,17 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
             {
                 continue;
             }
-            AddMirror(repo, mirror.Name,
-                new() { Change = MirrorChange.Add, Follow = folder.ToStep(), Mirror = mirror });
+            // A former primary has its standbys in their old pool, whatever the other site calls it.
+            string[] pools = [.. Site.ImagesOf(series).Select(image => Site.NameOf(image).Pool).Distinct()];
+            MirrorRecord local = pools is [string only] ? new(mirror) { Pool = only } : mirror;
+            AddMirror(repo, Site.NameOf(series.Image, series.Group)?.ToString() ?? mirror.Name,
+                new() { Change = MirrorChange.Add, Follow = folder.ToStep(), Mirror = local });
         }
         foreach (FollowedPool pool in repo.Followed.Except(own?.Followed ?? []))
         {
             MirrorRecord mirror = new(pool.Mirror ?? new()) { Name = pool.Name };
-            AddMirror(repo, pool.Name, new() { Change = MirrorChange.Follow, Cluster = pool.Cluster, Mirror = mirror });
+            AddMirror(repo, mirror.Pool.Length > 0 ? mirror.Pool : pool.Name,
+                new() { Change = MirrorChange.Follow, Cluster = pool.Cluster, Mirror = mirror });
         }
     }
 
@@ -176,6 +160,36 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
     private async ReactorTask<ulong> IdOfAsync(RepoRecord described) =>
         (await BackupQueries.SetupAsync(run.Step())).Repos.FirstOrDefault(one => one.Record.Uuid == described.Uuid)
             ?.Record.Id ?? throw new OperatorException(ExitCode.NotFound, "its repository was not added");
+
+    private List<ControlRequest> ChangesOf(PoolRecord pool, string name, PoolInfo? old, (long Data, long Sizes) needed)
+    {
+        List<ControlRequest> changes = [];
+        if ((pool.GraceMs, pool.MaxLockMs) != (old?.GraceMillis, old?.MaxLockMillis))
+        {
+            changes.Add(new() { PoolKeep = new() { Name = name, GraceMs = pool.GraceMs, MaxLockMs = pool.MaxLockMs } });
+        }
+        if (pool.Bands != old?.HasBands) { changes.Add(new() { PoolSet = new() { Name = name, Bands = pool.Bands } }); }
+        if (pool.Limits.Count > 0 && !IoLimits.Read(pool.Limits).IsSame(old?.Limits ?? IoLimits.None))
+        {
+            changes.Add(new() { PoolLimit = new() { Pool = name, Set = { pool.Limits } } });
+        }
+        bool hasQuota = old is { MaxUsedBytes: > 0 } or { MaxProvisionedBytes: > 0 };
+        if (!hasQuota && pool is not { MaxUsedBytes: 0, MaxProvisionedBytes: 0 })
+        {
+            PoolQuotaRequest quota = new()
+            {
+                Name = name,
+                MaxUsedBytes = Fit(pool.MaxUsedBytes, needed.Data + (needed.Data / 8), name, "--max-used"),
+                MaxProvisionedBytes = Fit(pool.MaxProvisionedBytes, needed.Sizes, name, "--max-provisioned"),
+            };
+            changes.Add(new() { PoolQuota = quota });
+        }
+        if (pool.TenantPerMille > 0 && old is not { IsTenant: true })
+        {
+            changes.Add(new() { PoolTenant = new() { Name = name, PerMille = pool.TenantPerMille } });
+        }
+        return changes;
+    }
 
     private bool HasFinishedImages(PoolInfo pool) =>
         targets.Map.Images.Any(image => image.Pool == pool.Id && image is { IsNamed: true, Unfinished: null });

@@ -27,6 +27,8 @@ internal sealed class SiteTargets(CopyRun run, SiteView site, (string From, stri
     /// <summary>The pools that are restored.</summary>
     public IEnumerable<PoolRecord> Pools => site.Description.Pools.Where(pool => Covers(pool.Name));
 
+    public bool IsWholeSite => pools is null;
+
     public bool Covers(string pool) => pools is null || pools.Value.From == pool;
 
     public string Local(string pool) => pools?.To ?? pool;

@@ -27,6 +27,9 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
 
     private readonly List<SiteSeries> _series = site.SeriesIn(repo);
 
+    private readonly uint[] _plannedPools = [.. site.Description.Plans
+        .Where(one => one is { Image: 0, Group: 0 } && one.Repo == site.RecordOf(repo)?.Id).Select(one => one.Pool)];
+
     // These three are looked up only.
     private readonly Dictionary<SeriesFolder, string> _faults = [];
     private readonly HashSet<SeriesFolder> _readable = [], _unlisted = [];
@@ -55,7 +58,7 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
             described.UnionWith(members);
             ImageSpec name = site.NameOf(image);
             if (pool is not null && name.Pool != pool) { continue; }
-            if (Choose(name, covering, members.SelectMany(member => byMember[member])) is { } backup)
+            if (Choose(image, covering, members.SelectMany(member => byMember[member])) is { } backup)
             {
                 volumes[name] = new SiteVolume(name, image, backup);
             }
@@ -114,8 +117,9 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
     }
 
     /// <returns>Null if the image has no backup that may be used. The plan then says why.</returns>
-    private ChosenBackup? Choose(ImageSpec name, List<SiteSeries> covering, IEnumerable<ChosenBackup> found)
+    private ChosenBackup? Choose(SiteImage image, List<SiteSeries> covering, IEnumerable<ChosenBackup> found)
     {
+        ImageSpec name = site.NameOf(image);
         foreach (SiteSeries series in covering)
         {
             if (SeriesFolder.Parse(series.Folder) is not { } folder || _readable.Contains(folder)) { continue; }
@@ -130,14 +134,25 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
             .GroupBy(one => one.Head.Folder.Lineage)
             .Select(lineage => lineage.MaxBy(one => (one.Head.Folder.Era, one.Entry.TakenMs))!)
             .MaxBy(one => (one.Head.Folder.Lineage == group, one.Entry.TakenMs));
-        if (best is null) { plan.Unprotected.Add($"{name}"); }
-        else if (best.Entry.Differs)
+        if (WhyNot(best, image, covering) is { } why)
         {
-            plan.Fail($"{name}: backup {best} may differ from its snapshot, as a verification found");
+            plan.Fail($"{name}: {why}");
             return null;
         }
-        else if (_unlisted.Contains(best.Head.Folder)) { plan.Notes.Add($"{name}: {FoundSeries.Unlisted}"); }
+        if (best is null) { plan.Unprotected.Add($"{name}"); }
         return best;
+    }
+
+    private string? WhyNot(ChosenBackup? best, SiteImage image, List<SiteSeries> covering)
+    {
+        if (best is null)
+        {
+            return !covering.Exists(one => one.Planned) && !_plannedPools.Contains(image.Pool) ? null
+                : "its plan had made no backup yet; if that cluster was itself restored, add the earlier one's volumes "
+                    + "with --cluster";
+        }
+        if (best.Entry.Differs) { return $"backup {best} may differ from its snapshot, as a verification found"; }
+        return _unlisted.Contains(best.Head.Folder) ? $"{FoundSeries.Unlisted}: restore one by its name" : null;
     }
 
     /// <summary>False for the folder of a site that has gone on without this one.</summary>

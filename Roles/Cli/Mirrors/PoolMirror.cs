@@ -88,7 +88,9 @@ internal sealed class PoolMirror(CopyRun run, string pool)
     public async ReactorTask HandOverAsync(Func<MirrorRun, ReactorTask> body, bool needsAll)
     {
         if (needsAll) { RequireAllMirrored(await ListAsync(MirrorList.IsMirrored, mayBeEmpty: true)); }
-        await ForEachAsync(await ListAsync(MirrorList.IsMirrored), body);
+        // A lost primary may not have heard of a standby that the other site has promoted.
+        await ForEachAsync(await ListAsync(one => MirrorList.IsMirrored(one) || (!needsAll && one.Rules is not null)),
+            body);
         foreach (SeriesStatus standby in (await ListAsync(MirrorList.IsMirrored)).DistinctBy(one => one.Repo)
             .Where(one => one.Record.Role is SeriesRole.Standby))
         {

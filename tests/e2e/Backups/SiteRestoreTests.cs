@@ -82,6 +82,9 @@ public sealed partial class SiteRestoreTests
         b.Try("fastblock image export acme/renamed x.raw --key guest.key").Refused(3, "acme");
         string oldSecret = SecretIn(a.Run("cat connect.txt"));
         Assert.NotEqual(oldSecret, SecretIn(b.Run($"fastblock subsystem allow web {Host}")));
+
+        b.Run($"fastblock auth rm prom; fastblock subsystem deny web {Host}");
+        Assert.Equal(0, b.Try(Restore(a, "--json")).Json().GetProperty("steps").GetArrayLength());
     }
 
     [Fact]
@@ -117,6 +120,22 @@ public sealed partial class SiteRestoreTests
         b.Run("fastblock image export vol/x - | cmp - <(head -c 1M /dev/zero)");
         Assert.Equal(a.Run("fastblock image export vol/y - | sha256sum"),
             b.Run("fastblock image export vol/y - | sha256sum"));
+    }
+
+    [Fact]
+    public void A_lost_catalog_brings_back_no_older_backup()
+    {
+        using BackupRig a = new();
+        a.Run("""
+            fastblock repo add nas $PWD/nas --out nas.repo; fastblock image create vol/x --size 1M
+            for n in 1 2; do fastblock bench rw vol/x --rw write --time 0.1; fastblock backup now vol/x; done
+            """);
+        const string Plan = "fastblock backup restore vol rescue --dry-run";
+        Shell.Until("the description", () => a.Try(Plan).Output.Contains("rescue/x"));
+        a.Run("rm $(ls nas/series/*/catalog-* | tail -1)");
+        CommandResult planned = a.Try(Plan);
+        Assert.Equal(1, planned.Code);
+        Assert.Contains("cannot be restored: vol/x", planned.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -164,7 +183,7 @@ public sealed partial class SiteRestoreTests
 
     private static string SecretIn(string text) => text.Split([' ', '\n']).Single(word => word.Contains("DHHC-1:"));
 
-    [GeneratedRegex("""^ *"(id|image_id|nqn|uuid|nguid|created_ms|series|late_series|snapshots)":.*\n""",
+    [GeneratedRegex("""^ *"(id|image_id|nqn|uuid|nguid|created_ms|series|late|late_series|snapshots)":.*\n""",
         RegexOptions.Multiline)]
     private static partial Regex OwnFields();
 }
