@@ -105,7 +105,7 @@ internal sealed class RestoreCommand(CopyRun run, ChosenBackup backup, ImageSpec
         WorkMeter meter = new(run.Reactor) { BytesPerSecond = CopyOptions.RateOf(run.Parsed) };
         using (new TimedProgress(run.Parsed, run.Reactor, open.Sum(one => one.Saved.DataBytes), () => meter.DoneBytes))
         {
-            foreach (RestoredImage image in open) { await image.FillAsync(meter, run.Parsed.GetValue(SkipDamaged)); }
+            foreach (RestoredImage image in open) { await image.FillAsync(meter); }
         }
         if (backup.Member is null) { await JoinAsync(group, open); }
         // A repeated command skips finished members, and would not report their losses.

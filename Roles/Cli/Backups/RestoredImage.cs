@@ -47,6 +47,9 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
     /// <summary>True if an earlier restore of the same image has left <see cref="Left"/> unfinished.</summary>
     public bool IsLeftOwn => Left is not null && IsOwn(Left.Unfinished);
 
+    /// <summary>The one of <see cref="CloneStages"/> at which the restore begins.</summary>
+    public int Stage => CloneStages.StageOf(saved.Record, Left);
+
     /// <summary>True if it takes the place of a lost image, and so gets the labels of drivers, too.</summary>
     public bool IsOriginal { get; init; }
 
@@ -86,38 +89,32 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
         return OwnAsync(Left!.Id);
     }
 
-    /// <summary>Makes the image, unfinished, and leaves it to a later instance.</summary>
-    public async ReactorTask CreateAsync() => _ = await MakeAsync((await KeysAsync(wantsOld: true))?.First);
+    /// <summary>Makes the image, unfinished, unless it exists, and leaves it to a later instance. Its id stays from
+    /// then on.</summary>
+    public async ReactorTask CreateAsync()
+    {
+        if (Left is null || IsLeftOwn) { _ = await MakeWithAncestorsAsync(saved.Record); }
+    }
 
     public ReactorTask CloseAsync() => _target is null ? ReactorTask.Completed : run.CloseAsync(_target.Image);
 
     /// <summary>Makes the image unless it exists, and gives it the size and the key slots.</summary>
     public async ReactorTask PrepareAsync(bool wantsOldKeys)
     {
-        RestoredKeys? keys = await KeysAsync(wantsOldKeys);
-        if (_target is null) { await OwnAsync(await MakeAsync(keys?.First)); }
+        bool hasLaterKeys = saved.Record.Cipher != 0 && !wantsOldKeys;
+        ManifestImage withKeys = hasLaterKeys ? (await backup.WithLaterKeysAsync(saved.Record))[0] : saved.Record;
+        ImageId id = await MakeWithAncestorsAsync(withKeys);
+        if (_target is null) { await OwnAsync(id); }
         else if (!IsOfSameBackup) { await ReplaceLabelsAsync(); }
         await _target!.MarkAsync(_mark);
         await _target.ResizeAsync(saved.SizeBytes);
-        if (keys is null) { return; }
+        if (saved.Record.Cipher == 0) { return; }
+        RestoredKeys keys = new(run, spec, withKeys, wantsOldKeys);
         await keys.StoreAsync(Id);
         if (TellsOfKeys || saved.Record.Keys.Count == 0) { keys.Tell(); }
     }
 
-    public async ReactorTask FillAsync(WorkMeter meter, bool skipsDamage)
-    {
-        BackupApplier applier = new(saved, _target!.Image.Port, meter)
-        {
-            OnDamage = skipsDamage ? (offset, bytes, _) => NoteLoss(offset, offset + bytes) : null,
-        };
-        try { await applier.RunAsync(); }
-        catch (DamageException damage)
-        {
-            throw new OperatorException(damage.Code, $"backup '{Source}' is damaged: {damage.Message}; choose another "
-                + "backup, or give --skip-damaged to get zeros for the lost data");
-        }
-        _downloadedBytes = applier.DownloadedBytes;
-    }
+    public ReactorTask FillAsync(WorkMeter meter) => FillAsync(meter, stage: 0);
 
     public ReactorTask FinishAsync() => _target!.MarkAsync(null);
 
@@ -141,22 +138,64 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
         json.WriteEndObject();
     }
 
-    /// <returns>Null if the image is not encrypted.</returns>
-    private async ReactorTask<RestoredKeys?> KeysAsync(bool wantsOld) => saved.Record.Cipher == 0 ? null
-        : new(run, spec, wantsOld ? saved.Record : (await backup.WithLaterKeysAsync(saved.Record))[0], wantsOld);
-
-    private async ReactorTask<ImageId> MakeAsync(ImageKeySlot? key)
+    /// <summary>Makes the image, or goes on with the stages of an encrypted clone.</summary>
+    /// <param name="withKeys">The backup whose key slots it gets.</param>
+    private async ReactorTask<ImageId> MakeWithAncestorsAsync(ManifestImage withKeys)
     {
+        int stage = Stage;
+        ImageId id = Left?.Id ?? await MakeAsync(stage, withKeys, parent: null);
+        if (stage > 0) { Notice.Tell($"'{spec}' is an encrypted clone, and first gets the data that it inherits"); }
+        for (; stage > 0; stage--)
+        {
+            if (_target is null) { await OwnAsync(id); }
+            await FillAsync(new WorkMeter(run.Reactor) { BytesPerSecond = CopyOptions.RateOf(run.Parsed) }, stage);
+            await run.RequireNoRecoveryAsync();
+            await CloseAsync();
+            _target = null;
+            id = await MakeAsync(stage - 1, withKeys, CloneStages.AsParent(saved.Record, stage, id.Value));
+        }
+        return id;
+    }
+
+    private async ReactorTask FillAsync(WorkMeter meter, int stage)
+    {
+        SavedImage source = new(saved.Repo, saved.Folder, CloneStages.RecordOf(saved.Record, stage));
+        BackupApplier applier = new(source, _target!.Image.Port, meter)
+        {
+            Origin = stage,
+            OnDamage = run.Parsed.GetValue(RestoreCommand.SkipDamaged) ? OnDamage : null,
+        };
+        try { await applier.RunAsync(); }
+        catch (DamageException damage)
+        {
+            throw new OperatorException(damage.Code, $"backup '{Source}' is damaged: {damage.Message}; choose another "
+                + "backup, or give --skip-damaged to get zeros for the lost data");
+        }
+        _downloadedBytes += applier.DownloadedBytes;
+
+        // The last stage meets the losses of the others again.
+        void OnDamage(long offset, long bytes, DamageException damage)
+        {
+            if (stage == 0) { NoteLoss(offset, offset + bytes); }
+        }
+    }
+
+    private async ReactorTask<ImageId> MakeAsync(int stage, ManifestImage withKeys, AncestorRecord? parent)
+    {
+        ManifestImage record = CloneStages.RecordOf(saved.Record, stage);
+        ImageKeySlot key = (stage == 0 ? withKeys : record).Keys.FirstOrDefault(CloneStages.VoidSlot);
         ImageCreateRequest create = new()
         {
             Pool = spec.Pool,
             Name = spec.Image,
-            SizeBytes = saved.SizeBytes,
-            SectorBytes = saved.Record.SectorBytes,
-            Cipher = saved.Record.Cipher,
-            KeyCheck = saved.Record.KeyCheck,
-            Key = key,
-            Writers = saved.Record.MaxWriters,
+            SizeBytes = record.SizeBytes,
+            SectorBytes = record.SectorBytes,
+            Cipher = record.Cipher,
+            KeyCheck = record.KeyCheck,
+            Key = record.Cipher == 0 ? null : key,
+            Writers = record.MaxWriters,
+            Parent = parent,
+            ReplacesParent = parent is not null,
             Unfinished = _mark,
             Labels = { Labels },
             Spread = Spread,
@@ -179,13 +218,13 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
 
     private async ReactorTask OwnAsync(ImageId id)
     {
-        _target = await TargetImage.OwnAsync(run, spec, id, keys: null);
+        _target = await TargetImage.OfAsync(run, await run.OwnStoredAsync(spec, id), keys: null);
         RequireOwn(_target.Mark); // another run may just have finished
     }
 
     private bool IsOwn(UnfinishedRecord? mark) =>
         mark?.Kind is UnfinishedKind.Restore && mark.Source.Split(' ')[0] == _mark.Source.Split(' ')[0]
-        && (Left is null || (Left.Encryption?.Check ?? 0) == saved.Record.KeyCheck);
+        && (Left is null || (Left.Encryption?.Check ?? 0) == saved.Record.KeyCheck || Stage > 0);
 
     private void RequireOwn(UnfinishedRecord? mark)
     {

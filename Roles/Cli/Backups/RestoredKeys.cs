@@ -3,8 +3,8 @@ using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Copy.Work;
+using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Shared.CommandLine;
-using Google.Protobuf;
 
 namespace Fastblock.Roles.Cli.Backups;
 
@@ -12,14 +12,7 @@ namespace Fastblock.Roles.Cli.Backups;
 internal sealed class RestoredKeys(CopyRun run, ImageSpec spec, ManifestImage saved, bool areOld)
 {
     /// <summary>An image has no slots after 'mon recover', but a new one needs a slot. It gets a void one.</summary>
-    private readonly List<ImageKeySlot> _slots = [.. saved.Keys.DefaultIfEmpty(new ImageKeySlot
-    {
-        Kind = ImageKeyKind.ImageKeyProgram,
-        Wrapped = ByteString.CopyFromUtf8("null"),
-        Note = "opens nothing: the backup had no key",
-    })];
-
-    public ImageKeySlot First => _slots[0];
+    private readonly List<ImageKeySlot> _slots = [.. saved.Keys.DefaultIfEmpty(CloneStages.VoidSlot)];
 
     public async ReactorTask StoreAsync(ulong image)
     {

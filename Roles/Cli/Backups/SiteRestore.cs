@@ -126,7 +126,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         _plan.Refresh(_targets.RefreshAsync);
         foreach (SiteVolume volume in _open)
         {
-            _plan.Add("images", $"{_targets.Local(volume.Name)}", () => MakeAsync(volume));
+            _plan.Add("images", $"{_targets.Local(volume.Name)}", () => ImageOf(volume).CreateAsync());
         }
         _plan.Refresh(RequireOwnImagesAsync);
         settings.AddLimits();
@@ -180,6 +180,12 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
     private async ReactorTask RequireOwnImagesAsync()
     {
         await _targets.RefreshAsync();
+        // Groups, subsystems and rights would stay with the ancestor.
+        if (_open.Select(ImageOf).FirstOrDefault(one => one.IsLeftOwn && one.Stage > 0) is { } clone)
+        {
+            throw new OperatorException(ExitCode.Failed, $"the encrypted clone '{clone.Spec}' lacks inherited data: "
+                + "mend what the line above names, or give --skip-damaged");
+        }
         RestoredImage? taken = _open.Select(ImageOf).FirstOrDefault(one => one.Left is not null && !one.IsLeftOwn);
         if (taken is null) { return; }
         throw new OperatorException(ExitCode.Exists, $"another command has made an image '{taken.Spec}' meanwhile");
@@ -192,12 +198,6 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
             Spread = volume.Image is { } image ? (uint)Band.Of(new ImageId(image.Id)).Strands : 0,
             TellsOfKeys = false,
         };
-
-    private async ReactorTask MakeAsync(SiteVolume volume)
-    {
-        RestoredImage image = ImageOf(volume);
-        if (image.Left is null) { await image.CreateAsync(); }
-    }
 
     private async ReactorTask FillAsync()
     {
@@ -232,7 +232,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
             {
                 await image.OwnLeftAsync();
                 await image.PrepareAsync(wantsOldKeys: true); // those of the newest backup
-                await image.FillAsync(meter, run.Parsed.GetValue(RestoreCommand.SkipDamaged));
+                await image.FillAsync(meter);
             }
             foreach (RestoredImage image in images)
             {

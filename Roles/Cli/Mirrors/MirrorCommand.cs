@@ -62,7 +62,7 @@ internal static class MirrorCommand
         return OfVolume(new("rm", "End a mirror. Its standbys become ordinary images, with the last complete backup. "
                 + "With the name of an image that has left its group, only that image is freed.",
             "fastblock mirror rm vol/db", "fastblock mirror rm vol/db --standby lyon")
-            { force, standby, Repo, CopyOptions.NoProgress },
+            { force, standby, Repo, CommonOptions.ImageKey, CopyOptions.NoProgress },
             mirror => mirror.Parsed.GetValue(standby) is { } site ? MirrorSetup.ForgetAsync(mirror, site)
                 : MirrorSetup.RemoveAsync(mirror, mirror.Parsed.GetValue(force)),
             (pool, parsed, body) => parsed.GetValue(standby) is null ? pool.RemoveAsync(body) : pool.RunAsync(body));
@@ -104,7 +104,7 @@ internal static class MirrorCommand
         };
         return OfVolume(new("promote", "Make a standby the primary, once it has the last backup of the demoted one.",
             "fastblock mirror promote vol/db", "fastblock mirror promote vol/db --force")
-            { force, Repo, CopyOptions.NoProgress },
+            { force, Repo, CommonOptions.ImageKey, CopyOptions.NoProgress },
             mirror => MirrorSwitch.PromoteAsync(mirror, mirror.Parsed.GetValue(force)),
             (pool, _, body) => pool.PromoteAsync(body));
     }

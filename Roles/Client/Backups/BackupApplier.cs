@@ -28,6 +28,10 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
     /// <summary>The blocks that may differ from <see cref="Applied"/>; null = none.</summary>
     public BlockRuns? Changes { get; init; }
 
+    /// <summary>The one of <see cref="ZoneView.Origins"/> that the target stores. It must inherit the later ones.
+    /// </summary>
+    public int Origin { get; init; }
+
     /// <summary>Gets the offset and length of each lost range, which becomes zeros. Null = damage is thrown.</summary>
     public Action<long, long, DamageException>? OnDamage { get; init; }
 
@@ -76,10 +80,12 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
     {
         ZoneView view = await backup.ViewAsync(zone.Number, suspects);
         if (view.Damage is not null) { Report(zone, view.Unknown.Runs(), view.Damage); }
-        ZonePort port = new(_repo.Reactor, target, zone);
+        ZonePort port = await ZonePort.OpenAsync(_repo.Reactor, target, zone);
         BlockSet stored = await zone.BlocksAsync(_stored) ?? zone.None(), zeros = suspects.Without(view.Data);
-        foreach ((ZoneLayer layer, BlockSet visible) in view.Layers)
+        BlockSet wanted = view.Origins.Skip(Origin).Aggregate(zone.None(), (all, one) => all.Add(one));
+        foreach ((ZoneLayer layer, BlockSet uncovered) in view.Layers)
         {
+            BlockSet visible = uncovered.And(wanted);
             List<LayerFrame> differing = await DifferingAsync(port, layer, visible, stored);
             try { await _fetcher.FetchAsync(layer.Ref, differing, frames => TakeAsync(frames, visible)); }
             finally { await port.EndWritesAsync(); }
@@ -92,14 +98,32 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
             {
                 foreach ((BlockRun run, int place) in one.Frame.PartsIn(visible))
                 {
-                    if (one.Damage is null) { await port.BeginWriteAsync(run, one.Plain[place..]); }
-                    else
+                    if (one.Damage is not null)
                     {
                         Report(zone, [run], one.Damage);
                         zeros.Add(run);
+                        continue;
+                    }
+                    RequireInherited(view, port, run);
+                    foreach (BlockRun own in view.Origins[Origin].RunsIn(run))
+                    {
+                        await port.BeginWriteAsync(own, one.Plain[(place + own.OffsetBytes - run.OffsetBytes)..]);
                     }
                 }
             }
+        }
+    }
+
+    /// <summary>Ancestors never change, so a block that comes from the same one is the same. No other way leads to it
+    /// without a key.</summary>
+    private void RequireInherited(ZoneView view, ZonePort port, BlockRun run)
+    {
+        for (int older = 1; Origin + older < view.Origins.Count; older++)
+        {
+            BlockSet? inherited = port.Origins.ElementAtOrDefault(older);
+            if (view.Origins[Origin + older].RunsIn(run).All(part => inherited?.HasAll(part) is true)) { continue; }
+            throw new OperatorException(ExitCode.Failed, $"the encrypted clone '{target.Image.Name}' no longer "
+                + "inherits all that its backup does: remove it, or its mirror, and begin anew");
         }
     }
 

@@ -76,14 +76,17 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
         ulong? done = null;
         OrderedDictionary<LayerRef, List<CatalogEntry>> layers = _layers.GetValueOrDefault(number) ?? [];
         ulong last = from.LastTurn != 0 ? from.LastTurn : layers.Keys.Select(TurnOf).DefaultIfEmpty().Max();
+        Dictionary<ulong, int> perTurn = new(layers.Keys.CountBy(TurnOf));
         foreach ((LayerRef layer, List<CatalogEntry> users) in layers
             .Where(one => TurnOf(one.Key) >= from.Turn && TurnOf(one.Key) <= last).OrderBy(one => TurnOf(one.Key)))
         {
             ulong turn = TurnOf(layer);
             bool mayEnd = suspects.Count == 0 && turn != done;
             if (mayEnd && done is not null && IsTimeUp) { return new ZonePlace(turn, 0, last); }
+            // An heir's copies share a turn, and a place cannot tell them apart.
+            bool maySplit = mayEnd && perTurn[turn] == 1;
             FrameSlice slice =
-                new(repo.Options, done is null && turn == from.Turn ? from.Block : 0, () => mayEnd && IsTimeUp);
+                new(repo.Options, done is null && turn == from.Turn ? from.Block : 0, () => maySplit && IsTimeUp);
             done = turn;
             if (await FindDamageAsync(layer, slice, inspect) is { } hull
                 && zone.RangeOf(hull) is (long offset, > 0 and int bytes))

@@ -62,12 +62,13 @@ internal sealed class FrameFetcher(Repository repo, SeriesFolder folder, WorkMet
         catch (DamageException damage) { return (span.ConvertAll(one => new FetchedFrame(one, default, damage)), []); }
         DownloadedBytes += stored.Length;
         byte[] buffer = ArrayPool<byte>.Shared.Rent(span.Sum(frame => frame.PlainBytes));
-        return (await repo.ComputeAsync(() => Open(path, span, stored, buffer)), buffer);
+        return (await repo.ComputeAsync(() => Open(layer, span, stored, buffer)), buffer);
     }
 
-    private List<FetchedFrame> Open(string path, List<LayerFrame> span, byte[] stored, Memory<byte> free)
+    private List<FetchedFrame> Open(LayerRef layer, List<LayerFrame> span, byte[] stored, Memory<byte> free)
     {
-        FileCipher cipher = new(repo.Access, path);
+        string path = Repository.PathOf(folder, layer, span[0].Blob);
+        FileCipher cipher = repo.CipherOf(folder, layer, span[0].Blob);
         List<FetchedFrame> frames = [];
         foreach (LayerFrame frame in span)
         {

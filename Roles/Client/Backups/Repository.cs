@@ -37,8 +37,7 @@ internal sealed class Repository(Reactor reactor, IObjectStore store, RepoAccess
     public async ReactorTask<int> WriteAsync(string path, IMessage document,
         int maxBytes = FormatRules.MaxDocumentBytes)
     {
-        bool hasSectors = document is BackupManifest manifest && manifest.Images.Any(image => image.SectorBytes != 0);
-        uint format = hasSectors ? (uint)Envelope.SectorsVersion : Envelope.Version;
+        uint format = FormatRules.NeedsNewerReader(document) ? (uint)Envelope.NewerVersion : Envelope.Version;
         ReadOnlyMemory<byte> file = Envelope.Seal(access, path, document.ToByteArray(), format, maxBytes);
         await store.PutAsync(path, [file]);
         return file.Length;
@@ -70,7 +69,7 @@ internal sealed class Repository(Reactor reactor, IObjectStore store, RepoAccess
         string path = PathOf(folder, layer, layer.Index);
         byte[] stored = await GetAsync(path, layer.Index.Offset, (int)layer.Index.Length);
         byte[] plain = ArrayPool<byte>.Shared.Rent(FormatRules.MaxIndexBytes);
-        int length = new FileCipher(access, path).Open(layer.Index.Offset, stored, plain);
+        int length = CipherOf(folder, layer, layer.Index).Open(layer.Index.Offset, stored, plain);
         LayerIndex? index = length >= 0 && Blobs.Matches(layer.Index, plain.AsSpan(0, length))
             ? Blobs.Parse(LayerIndex.Parser, plain.AsSpan(0, length)) : null;
         ArrayPool<byte>.Shared.Return(plain);
@@ -81,6 +80,10 @@ internal sealed class Repository(Reactor reactor, IObjectStore store, RepoAccess
     /// <summary>Returns the path of a blob's pack.</summary>
     public static string PathOf(SeriesFolder folder, LayerRef layer, BlobRef blob) =>
         folder.PathOf(RepoFileName.Of(RepoFileKind.Pack, layer.Packs[(int)blob.Pack].File));
+
+    /// <summary>Returns the cipher of a blob's pack. Any thread.</summary>
+    public FileCipher CipherOf(SeriesFolder folder, LayerRef layer, BlobRef blob) =>
+        new(access, layer.Packs[(int)blob.Pack].SealedAs is [_, ..] first ? first : PathOf(folder, layer, blob));
 
     /// <summary>Reads a range of a file that has to exist.</summary>
     public async ReactorTask<byte[]> GetAsync(string path, long offset, int maxBytes)

@@ -60,12 +60,26 @@ internal sealed class SavedImage(Repository repo, SeriesFolder folder, ManifestI
             for (int i = (stack?.Layers.Count ?? 0) - 1; i >= 0 && !open.IsEmpty; i--)
             {
                 ZoneLayer layer = await repo.LayerAsync(folder, stack!.Layers[i]);
+                if (layer.Inherited.Count > record.Ancestors.Count)
+                {
+                    throw new DamageException(Repository.PathOf(folder, layer.Ref, layer.Ref.Index), "malformed");
+                }
                 view.Layers.Insert(0, (layer, layer.Data.And(open)));
                 view.Data.Add(view.Layers[0].Visible);
                 open = open.Without(layer.Covered);
             }
-            return view;
         }
-        catch (DamageException damage) { return view with { Unknown = open, Damage = damage }; }
+        catch (DamageException damage) { view = view with { Unknown = open, Damage = damage }; }
+        return record.Ancestors.Count == 0 ? view : view with { Origins = OriginsOf(view) };
+    }
+
+    private List<BlockSet> OriginsOf(ZoneView view)
+    {
+        List<BlockSet> inherited = [.. record.Ancestors.Select(_ => new BlockSet(repo.Options.ZoneBlocks))];
+        foreach ((ZoneLayer layer, BlockSet visible) in view.Layers)
+        {
+            for (int i = 0; i < layer.Inherited.Count; i++) { inherited[i].Add(layer.Inherited[i].And(visible)); }
+        }
+        return [inherited.Aggregate(view.Data, (own, foreign) => own.Without(foreign)), .. inherited];
     }
 }

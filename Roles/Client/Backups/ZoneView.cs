@@ -9,6 +9,9 @@ namespace Fastblock.Roles.Client.Backups;
 /// <param name="Unknown">The blocks that a damaged table or index may cover.</param>
 internal sealed record ZoneView(List<(ZoneLayer Layer, BlockSet Visible)> Layers, BlockSet Data, BlockSet Unknown)
 {
+    /// <summary><see cref="Data"/> by its keys: the image's own blocks, and then those of each ancestor.</summary>
+    public List<BlockSet> Origins { get; init; } = [Data];
+
     /// <summary>The reason for unknown blocks; null = there are none.</summary>
     public DamageException? Damage { get; init; }
 }

@@ -21,7 +21,7 @@ internal sealed class BlockRuns(ImagePort port, ulong since, long mappedBytes)
     public static BlockRuns All(ImagePort port) => new(port, 0, 0);
 
     /// <summary>Returns a map of the data that a clone inherits.</summary>
-    public static BlockRuns Inherited(CopyImage clone) => new(clone.Port, 0, clone.SizeBytes) { OnlyInherited = true };
+    public static BlockRuns Inherited(ImagePort clone) => new(clone, 0, clone.Image.SizeBytes) { OnlyInherited = true };
 
     /// <summary>Finds the run at an offset. The next run may be of the same kind.</summary>
     public async ReactorTask<(long End, bool IsSet)> AtAsync(long at)

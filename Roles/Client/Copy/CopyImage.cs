@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -18,12 +19,20 @@ internal sealed class CopyImage
     {
         (Client, Spec, Port) = (client, spec, new ImagePort(client));
         client.FaultListener = Port;
+        for (ImageClient heir = client; Port.Ancestors.Count < client.ForeignAncestors.Length;)
+        {
+            heir = heir.Parent!.Client;
+            Port.Ancestors.Add(new ImagePort(heir));
+        }
     }
 
     public ImageClient Client { get; }
     public ImageSpec Spec { get; }
     public ImagePort Port { get; }
     public long SizeBytes => Client.SizeBytes;
+
+    /// <summary>True once a block has proved unreadable on all replicas.</summary>
+    public bool HasMetDamage => Port.HasMetDamage || Port.Ancestors.Exists(one => one.HasMetDamage);
 
     /// <summary>Work under way that does not pass <see cref="Port"/>; null = none.</summary>
     public Flattener? Flattener { get; private set; }
@@ -46,11 +55,15 @@ internal sealed class CopyImage
     /// <param name="limit">Names the limit in the error.</param>
     public void Watch(long nanos, long limitNanos, string limit = "within --timeout")
     {
-        long ended = Flattener?.ReachedBytes ?? Port.Ended;
-        bool isBusy = Client.Outstanding > 0 || Client.Parent?.Client.Outstanding > 0;
+        long ended = Flattener?.ReachedBytes ?? (Port.Ended + Port.Ancestors.Sum(one => one.Ended));
+        bool isBusy = false;
+        for (ImageClient? one = Client; one is not null; one = one.Parent?.Client) { isBusy |= one.Outstanding > 0; }
         (_stalledNanos, _ended) = (isBusy && ended == _ended ? _stalledNanos + nanos : 0, ended);
         if (_stalledNanos <= limitNanos) { return; }
-        Port.OnImageFault(Errno.TimedOut, $"its OSDs gave no answer {limit}: see 'fastblock health'");
+        foreach (ImagePort port in Port.Ancestors.Append(Port))
+        {
+            port.OnImageFault(Errno.TimedOut, $"its OSDs gave no answer {limit}: see 'fastblock health'");
+        }
         BeginClose();
     }
 

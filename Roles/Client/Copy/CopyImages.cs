@@ -52,11 +52,12 @@ internal sealed class CopyImages(OsdLinks links, string description, long timeou
             : throw new OperatorException(ExitCode.WrongState, $"'{spec}' was replaced while it was opened");
     }
 
-    /// <summary>Opens an image that the map shows, or one of its snapshots, without its keys.</summary>
+    /// <summary>Opens an image that the map shows, or one of its snapshots, without its keys. Callers mind
+    /// <see cref="ImagePort.Ancestors"/>.</summary>
     public ReactorTask<CopyImage> OpenStoredAsync(PoolInfo pool, ImageInfo image, SnapshotRecord? snapshot,
         ImageOpenMode mode, ImageClientOptions options) =>
         OpenAsync(new(pool.Name, image.Name) { Snapshot = snapshot?.Name }, image.Id, snapshot?.Id ?? 0, mode,
-            options with { Keys = null });
+            options with { Keys = null, MixesKeys = true });
 
     public async ReactorTask CloseAsync(CopyImage image)
     {

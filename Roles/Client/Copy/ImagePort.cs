@@ -15,6 +15,9 @@ internal sealed class ImagePort(IImage image) : IImageIoListener, IImageFaultLis
 
     public IImage Image => image;
 
+    /// <summary>One for each of <see cref="ImageClient.ForeignAncestors"/>.</summary>
+    public List<ImagePort> Ancestors { get; } = [];
+
     /// <summary>Number of I/Os that have ended.</summary>
     public long Ended { get; private set; }
 

@@ -40,7 +40,7 @@ internal sealed class RoomEstimate
         _objectBytes = target.Client.ObjectBytes;
         (_sizeBytes, _hasSnapshots, _unshared) = (target.SizeBytes, hasSnapshots, unshared);
         _stored = new BlockRuns(target.Port, 0, _sizeBytes);
-        if (target.Client.Info.AncestorsOf(0).Length > 0) { _inherited = BlockRuns.Inherited(target); }
+        if (target.Client.Info.AncestorsOf(0).Length > 0) { _inherited = BlockRuns.Inherited(target.Port); }
     }
 
     /// <summary>The room, with a tenth more for PGs that fill unevenly. A full pool fills no hole, even in a unit that
@@ -52,7 +52,7 @@ internal sealed class RoomEstimate
     public static async ReactorTask<long> OfFlattenAsync(CopyImage clone)
     {
         RoomEstimate estimate = new(clone, clone.Client.Info.Snapshots.Live.Length > 0, unshared: null);
-        BlockRuns inherited = BlockRuns.Inherited(clone);
+        BlockRuns inherited = BlockRuns.Inherited(clone.Port);
         for (long at = 0; at < clone.SizeBytes;)
         {
             (long end, bool isInherited) = await inherited.AtAsync(at);

@@ -250,21 +250,29 @@ internal sealed partial class ImageClient
     /// client has left the links.</summary>
     private ImageOpenResult OpenParent()
     {
-        ImageOpenResult result = new(Errno.None, "");
-        if (_image.Ancestors is not [{ } first, .. { } older]) { return result; }
+        if (_image.Ancestors is not [{ } first, .. { } older]) { return new(Errno.None, ""); }
         DataKey? key = _key is null ? null : ParentKey.Unwrap(first.WrappedKey.Span, _key);
         ImageClient parent = new(_router.Links, _options with { IsShared = false }, _router.Prng)
         {
             _key = key,
             Stats = Stats,
         };
-        result = _options.KeepsCiphertext && Info.Encryption is not null
-                ? new(Errno.NotSupported, "a clone and its parent have different keys: flatten it first")
-            : key is null && !first.WrappedKey.IsEmpty ? new(Errno.NotPermitted, "its key does not open its parent")
-            : parent.OpenAncestor(_image, first, older);
+        ImageOpenResult result = WhyNotInherit(first, key) ?? parent.OpenAncestor(_image, first, older);
         if (!result.IsOk) { _router.Stop(); }
         else { (Parent, _holes.OfParent) = (new ParentImage(this, _image, parent, _options.Log), parent._holes); }
         return result;
+    }
+
+    /// <param name="key">The parent's; null = this client has none.</param>
+    private ImageOpenResult? WhyNotInherit(AncestorRecord parent, DataKey? key)
+    {
+        if (_options is { KeepsCiphertext: true, MixesKeys: true }) { return null; }
+        if (_options.KeepsCiphertext && Info.Encryption is not null)
+        {
+            return new(Errno.NotSupported, "a clone and its parent have different keys: flatten it first");
+        }
+        bool lacksKey = key is null && !parent.WrappedKey.IsEmpty;
+        return lacksKey ? new(Errno.NotPermitted, "its key does not open its parent") : null;
     }
 
     private ImageOpenResult OpenAncestor(OpenImage child, AncestorRecord record, AncestorRecord[] older)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
+using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images.Clones;
 using Fastblock.Roles.Client.Images.Gates;
@@ -103,6 +104,18 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
 
     /// <summary>Null unless the image inherited when it was opened.</summary>
     public ParentImage? Parent { get; private set; }
+
+    /// <summary>The ancestors whose blocks this client gets under another key than the image's own, the parent first.
+    /// One that is not encrypted stands for all older ones, too.</summary>
+    public AncestorRecord[] ForeignAncestors
+    {
+        get
+        {
+            if (!_options.KeepsCiphertext || Info.Encryption is null) { return []; }
+            int plain = Array.FindIndex(_image.Ancestors, one => one.WrappedKey.IsEmpty);
+            return plain < 0 ? _image.Ancestors : _image.Ancestors[..(plain + 1)];
+        }
+    }
 
     internal ClusterMap Map => _authority.Map;
 

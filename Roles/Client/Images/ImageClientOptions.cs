@@ -57,6 +57,10 @@ internal sealed record ImageClientOptions
     /// <summary>True if an encrypted image is read and written as it is stored, without its key.</summary>
     public bool KeepsCiphertext { get; init; }
 
+    /// <summary>True if that holds for an encrypted clone, too. Each block is then under the key of the image that
+    /// stores it, and the caller has to tell them apart.</summary>
+    public bool MixesKeys { get; init; }
+
     /// <summary>Gets a line when the client is cut off from an OSD; null = no lines.</summary>
     public Log? Log { get; init; }
 

@@ -133,7 +133,8 @@ internal sealed class MirrorAdmin(MonCalls calls, MirrorImages images)
             {
                 CopyImage image = await images.TakeAsync(member.Image, series.Turn);
                 if (Sabotage.Is(SabotageKind.PromoteHalfGroup) && member != series.Members[0]) { continue; }
-                if (await FindCompleteAsync(series, member) is { } whole) { await images.RollBackAsync(image, whole); }
+                if (await FindCompleteAsync(series, member) is not { } whole) { continue; }
+                await images.RollBackAsync(image, whole, series.Turn);
             }
             _ = await AskAsync(new() { Change = change, Series = id, Turn = series.Turn }, done);
             return series;

@@ -11,8 +11,8 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Client.Mirrors;
 
-/// <summary>The images that a change of sides has open. Ciphertext is copied as it is, so no image key is needed.
-/// </summary>
+/// <summary>The images that a change of sides has open. Ciphertext is copied as it is. Only the rollback of an
+/// encrypted clone may need a key.</summary>
 /// <param name="options">Their instance must be that of <paramref name="calls"/>.</param>
 /// <param name="description">Names this client to others.</param>
 internal sealed class MirrorImages(MonCalls calls, OsdLinks links, ImageClientOptions options, string description)
@@ -35,9 +35,16 @@ internal sealed class MirrorImages(MonCalls calls, OsdLinks links, ImageClientOp
         OpenAsync(image, null, ImageOpenMode.TakeOver, turn);
 
     /// <summary>Gives an image the size and the contents of its snapshot. A second run repeats all of it.</summary>
-    public async ReactorTask RollBackAsync(CopyImage image, SnapshotStatus snapshot)
+    /// <param name="turn">The one with which the image was taken.</param>
+    public async ReactorTask RollBackAsync(CopyImage image, SnapshotStatus snapshot, ulong turn)
     {
         CopyImage old = await OpenAsync(snapshot.Record.Image, snapshot.Record, ImageOpenMode.ReadOnly, turn: 0);
+        if (old.Port.Ancestors.Count > 0 && await InheritsAnyAsync(old, image.ChangesSince(snapshot)))
+        {
+            // What the snapshot inherits must be encrypted anew, with the clone's key.
+            old = await ReopenWithKeyAsync(old, ImageOpenMode.ReadOnly, turn: 0);
+            image = await ReopenWithKeyAsync(image, ImageOpenMode.TakeOver, turn);
+        }
         if (image.SizeBytes != old.SizeBytes) { await ResizeAsync(image, old.SizeBytes); }
         ImageSource changed = new(old.Port, image.ChangesSince(snapshot));
         if (Copy is null) { await new ImageCopier(links.Reactor, changed, WriteAsync).RunAsync(); }
@@ -48,6 +55,40 @@ internal sealed class MirrorImages(MonCalls calls, OsdLinks links, ImageClientOp
     }
 
     public ReactorTask CloseAllAsync() => _open.CloseAllAsync();
+
+    private static async ReactorTask<bool> InheritsAnyAsync(CopyImage clone, BlockRuns changes)
+    {
+        BlockRuns inherited = BlockRuns.Inherited(clone.Port);
+        for (long at = 0; at < clone.SizeBytes;)
+        {
+            (long end, bool isChanged) = await changes.AtAsync(at);
+            if (isChanged)
+            {
+                (long inheritedEnd, bool isInherited) = await inherited.AtAsync(at);
+                if (isInherited) { return true; }
+                end = Math.Min(end, inheritedEnd);
+            }
+            at = end;
+        }
+        return false;
+    }
+
+    private async ReactorTask<CopyImage> ReopenWithKeyAsync(CopyImage image, ImageOpenMode mode, ulong turn)
+    {
+        await _open.CloseAsync(image);
+        ImageClient closed = image.Client;
+        try
+        {
+            return await _open.OpenAsync(image.Spec, closed.ImageId, closed.Snapshot, mode,
+                options with { StandbyTurn = turn });
+        }
+        catch (OperatorException error) when (error.Reason is ErrorCode.NoImageKey)
+        {
+            throw new OperatorException(error.Code,
+                $"{error.Message}; an unfinished cycle has changed this clone, and its rollback needs --image-key")
+            { Reason = error.Reason };
+        }
+    }
 
     private async ReactorTask ResizeAsync(CopyImage image, long bytes)
     {

@@ -48,8 +48,9 @@ internal sealed class BackupImage : IImage
 
     public OutageWait Outages { get; }
 
-    /// <summary>Null = data is read as it is stored.</summary>
-    public ImageCipher? Cipher { get; init; }
+    /// <summary>For each of <see cref="ZoneView.Origins"/>, as far as they are encrypted. Other data is read as it is
+    /// stored.</summary>
+    public List<ImageCipher> Ciphers { get; init; } = [];
 
     /// <summary>Gets each I/O that fails because of the repository, before it completes.</summary>
     public Action<ImageIo, OperatorException>? OnFailure { get; set; }
@@ -159,9 +160,8 @@ internal sealed class BackupImage : IImage
         {
             blocks.AsSpan(0, range.Bytes).Clear();
             foreach ((FetchedFrame frame, BlockSet visible) in frames) { Copy(frame, visible, zone, range, blocks); }
-            Span<byte> data = blocks.AsSpan((int)(at % Units.BlockBytes), length);
-            _ = Cipher?.Decrypt(at, data);
-            AddPieces(io, data);
+            Decrypt(view, zone, range, blocks);
+            AddPieces(io, blocks.AsSpan((int)(at % Units.BlockBytes), length));
         }
         finally { ArrayPool<byte>.Shared.Return(blocks); }
     }
@@ -177,6 +177,18 @@ internal sealed class BackupImage : IImage
             {
                 frame.Plain.Span.Slice(place + (part.OffsetBytes - run.OffsetBytes), part.Bytes)
                     .CopyTo(blocks[(part.OffsetBytes - range.OffsetBytes)..]);
+            }
+        }
+    }
+
+    private void Decrypt(ZoneView view, ImageZone zone, BlockRun range, Span<byte> blocks)
+    {
+        for (int origin = 0; origin < Ciphers.Count; origin++)
+        {
+            foreach (BlockRun run in view.Origins[origin].RunsIn(range))
+            {
+                Span<byte> data = blocks.Slice(run.OffsetBytes - range.OffsetBytes, run.Bytes);
+                _ = Ciphers[origin].Decrypt(zone.Offset + run.OffsetBytes, data);
             }
         }
     }

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.CommandLine;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -57,8 +58,9 @@ internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config,
     /// <param name="outageNanos">Time for which a read waits for a store that is away.</param>
     public async ReactorTask<BackupImage> OpenAsync(long outageNanos)
     {
-        ImageCipher? cipher = await UnlockAsync() is { } key ? new ImageCipher(key) : null;
-        return _image = new BackupImage($"{backup}", Saved, new(Reactor, log, outageNanos)) { Cipher = cipher };
+        List<DataKey> keys = await UnlockAsync() is { } key ? WithKeysOfAncestors(key) : [];
+        List<ImageCipher> ciphers = keys.ConvertAll(one => new ImageCipher(one));
+        return _image = new BackupImage($"{backup}", Saved, new(Reactor, log, outageNanos)) { Ciphers = ciphers };
     }
 
     /// <summary>Ends the waits of the image, and closes the store if a last step takes too long.</summary>
@@ -117,12 +119,23 @@ internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config,
         };
     }
 
+    private List<DataKey> WithKeysOfAncestors(DataKey own)
+    {
+        List<DataKey> keys = [own];
+        foreach (ManifestAncestor ancestor in Saved.Record.Ancestors.Where(one => !one.WrappedKey.IsEmpty))
+        {
+            keys.Add(ParentKey.Unwrap(ancestor.WrappedKey.Span, keys[^1])
+                ?? throw new OperatorException(ExitCode.Permission, $"'{backup}': its key does not open its parent"));
+        }
+        return keys;
+    }
+
     private async ReactorTask CloseAsync(BackupPin pin)
     {
         await StopAsync(pin.EndAsync);
         backup.Repo.Store.Dispose();
         // Threads that still decompress will post to the reactor.
         while (_image is { Outstanding: > 0 } or { Outages.Running: > 0 }) { await Reactor.Delay(Units.NanosPerMilli); }
-        _image?.Cipher?.Dispose();
+        _image?.Ciphers.ForEach(cipher => cipher.Dispose());
     }
 }

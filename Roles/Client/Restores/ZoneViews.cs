@@ -38,7 +38,7 @@ internal sealed class ZoneViews(SavedImage image, OutageWait outages, long cache
     }
 
     private static long BytesOf(ZoneView view, RepoOptions options) =>
-        ((view.Layers.Count + 1L) * SetsPerLayer * options.ZoneBlocks / 8)
+        ((view.Layers.Count + 1L) * (SetsPerLayer + view.Origins.Count - 1) * options.ZoneBlocks / 8)
         + view.Layers.Sum(one => one.Layer.Frames.Sum(frame => BytesPerFrame + (BytesPerRun * frame.Runs.Length)));
 
     /// <returns>Null if the zone certainly has no layers.</returns>

@@ -1,7 +1,9 @@
 using System;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Encryption;
+using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -35,13 +37,55 @@ internal sealed class CloneCommands(MonFacts facts)
         return Do(changes);
     }
 
+    /// <summary>Checks that a new clone may take the place of its parent. Only an image whose contents nobody can miss
+    /// may lose its name so.</summary>
+    /// <returns>Null, or the refusal.</returns>
+    public MonVerdict? WhyNotReplace(ImageCreateRequest request, long nowNanos)
+    {
+        if (!Map.TryGetImage(request.Pool, request.Name, out ImageInfo? parent)
+            || parent.Id.Value != request.Parent?.Image)
+        {
+            return NoSuchImage(request.Parent?.Image ?? 0);
+        }
+        bool isBeingMade = parent.IsStandby
+            || (parent.Unfinished?.Kind, request.Unfinished?.Kind) is (UnfinishedKind.Restore, UnfinishedKind.Restore);
+        bool isKept = parent.Snapshots is { IsInRound: true } or { Live.Length: > 0 }
+            || Map.Fabrics.TryFindImage(parent.Id, out _, out _)
+            || Map.Snapshots.Groups.Values.Any(group => group.Images.Contains(parent.Id.Value));
+        if (!isBeingMade || isKept)
+        {
+            return WrongState($"{Map.FullName(parent.Id)} is finished, has snapshots, or is in a group or a subsystem");
+        }
+        // A round would need gates otherwise.
+        if (parent.HasWriters || parent.ClosedGeneration != parent.OwnerGeneration || parent.IsShrinking)
+        {
+            return WrongState($"{Map.FullName(parent.Id)} was not closed in all its PGs").With(ErrorCode.InUse);
+        }
+        return SnapshotSwitch.WhyNotOsds(facts, nowNanos) is { } old ? Answer(old) : null;
+    }
+
+    /// <summary>Retires a parent in the transaction that makes its clone.</summary>
+    public void Replace(ImageInfo parent, MonChanges changes)
+    {
+        ulong id = facts.Store.Revision + 1;
+        SnapshotSwitch.TurnOn(Map.Cluster!, changes);
+        ImageRemoval.DeleteBelongings(facts, changes, parent);
+        changes.Put(parent.EndWriters() with
+        {
+            IsRetired = true,
+            Unfinished = null,
+            StandbyOf = 0,
+            Snapshots = new ImageSnapshots { Stamp = id, Taken = id, Live = [id], Hidden = [id] },
+        });
+    }
+
     /// <summary>Checks the parent of a new clone, and lists the clone's ancestors, the parent first.</summary>
     /// <returns>Null, or the refusal.</returns>
     public MonVerdict? FindAncestors(ImageCreateRequest request, out AncestorRecord[] ancestors)
     {
         (ancestors, AncestorRecord asked) = ([], request.Parent);
         if (!Map.TryGetImage(new ImageId(asked.Image), out ImageInfo? parent) || !parent.IsNamed
-            || Map.Snapshots.Find(parent.Id, asked.Snapshot) is not { } snapshot)
+            || SnapshotOf(parent, request) is not { } snapshot)
         {
             return Refuse(ControlStatus.StatusNotFound, "that snapshot was removed").With(ErrorCode.NoSnapshot);
         }
@@ -65,11 +109,15 @@ internal sealed class CloneCommands(MonFacts facts)
         {
             Pool = parent.Pool.Value,
             Image = asked.Image,
-            Snapshot = asked.Snapshot,
+            Snapshot = snapshot.Id,
             SizeBytes = snapshot.SizeBytes,
             WrappedKey = asked.WrappedKey,
         };
         ancestors = [first, .. parent.AncestorsOf(snapshot.Id)];
         return null;
     }
+
+    private SnapshotRecord? SnapshotOf(ImageInfo parent, ImageCreateRequest request) => request.ReplacesParent
+        ? new SnapshotRecord { Image = parent.Id.Value, Id = facts.Store.Revision + 1, SizeBytes = parent.SizeBytes }
+        : Map.Snapshots.Find(parent.Id, request.Parent.Snapshot);
 }

@@ -47,22 +47,27 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         }
         if (WriterCommands.WhyNotAllow(facts, writers, now.Nanos) is { } refusal) { return refusal; }
         ImageInfo model = new() { Writers = new() { Most = (int)writers } };
+        if (request.ReplacesParent && clones.WhyNotReplace(request, now.Nanos) is { } kept) { return kept; }
+        ImageInfo? parent = null;
         if (request.Parent is not null)
         {
             if (clones.FindAncestors(request, out AncestorRecord[] ancestors) is { } wrong) { return wrong; }
             model = model with { Ancestors = ancestors };
-            _ = Map.TryGetImage(new ImageId(request.Parent.Image), out ImageInfo? parent);
+            _ = Map.TryGetImage(new ImageId(request.Parent.Image), out parent);
             request = new(request) { SectorBytes = SectorSize.ToField(parent!.SectorBytes) };
             if (request.SizeBytes == 0) { request.SizeBytes = ancestors[0].SizeBytes; }
         }
-        MonVerdict made = Make(request, hasKey: request.Cipher != 0, now.WallMillis, model);
+        ImageInfo? replaced = request.ReplacesParent ? parent : null;
+        MonVerdict made = Make(request, hasKey: request.Cipher != 0, now.WallMillis, model, replaced);
         if (made.Changes is { } changes && writers > 1) { SnapshotSwitch.TurnOn(Map.Cluster!, changes); }
         return made;
     }
 
     /// <param name="hasKey">True if the request must bring the first key slot.</param>
     /// <param name="model">Has the ancestors and the number of writers; null = an ordinary image.</param>
-    private MonVerdict Make(ImageCreateRequest request, bool hasKey, long wallMillis, ImageInfo? model = null)
+    /// <param name="replaced">The parent, if the image takes its name.</param>
+    private MonVerdict Make(ImageCreateRequest request, bool hasKey, long wallMillis, ImageInfo? model = null,
+        ImageInfo? replaced = null)
     {
         if (hasKey && ImageKeyCommands.WhyNotFirst(request) is { } badKey) { return Invalid(badKey); }
         if (!Map.TryGetPool(request.Pool, out PoolInfo? pool)) { return NoSuchPool(request.Pool); }
@@ -70,10 +75,14 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (WhyNotSize(request.SizeBytes) is { } why) { return Invalid(why); }
         if (SectorRules.WhyNot(Map, request.SectorBytes, request.SizeBytes) is { } odd) { return odd; }
         if (ChooseBand(request, pool, out Band band) is { } unfit) { return unfit; }
-        if (Map.TryGetImage(pool.Id, request.Name, out _)) { return ImageExists(pool.Id, request.Name); }
+        if (replaced is null && Map.TryGetImage(pool.Id, request.Name, out _))
+        {
+            return ImageExists(pool.Id, request.Name);
+        }
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
-        if (QuotaCommands.WhyNotProvision(Map, pool.Id, request.SizeBytes) is { } over) { return over; }
+        long growth = request.SizeBytes - (replaced?.SizeBytes ?? 0);
+        if (QuotaCommands.WhyNotProvision(Map, pool.Id, growth) is { } over) { return over; }
         if (RequestChecks.WhyNoRoom(facts, "images") is { } full) { return full; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
         {
@@ -92,6 +101,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             Unfinished = mark,
             CreatedMillis = wallMillis,
         };
+        if (replaced is not null) { clones.Replace(replaced, changes); }
         changes.Put(image);
         changes.PutLabels(image.Id.Value, snapshot: 0, request.Labels);
         if (hasKey) { ImageKeyCommands.PutFirst(changes, image.Id, request.Key, wallMillis); }

@@ -191,15 +191,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         int clones = image.Snapshots.Live.Sum(id => Map.Clones.CountChildren(image.Id, id));
         if (clones == 0 && images.TooManyFreeing(image.Pool) is { } tooMany) { return tooMany; }
         MonChanges changes = new(facts.Store);
-        if (facts.Store.TryGet(MapKeys.Reservation(image.Id), out _))
-        {
-            changes.Delete(MapKeys.Reservation(image.Id));
-        }
-        if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
-        changes.PutLabels(image.Id.Value, snapshot: 0, []);
-        // A tenant's key keeps the void right. Without any right there, it would leave the tenant and its bounds.
-        if (!TenantPart.OfPool(Map, image.Pool).IsTenant) { AuthCommands.Forget(facts, changes, image.Pool, image.Id); }
-        changes.DeleteSchedules(schedule => schedule.Image == image.Id.Value);
+        DeleteBelongings(facts, changes, image);
         changes.PutWithout(image.EndWriters() with
         {
             State = clones > 0 ? ImageState.Ready : ImageState.Purging,
@@ -210,5 +202,22 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
             clones == 0 ? images.FreedBehind(image, "was written to it")
                 : $"its space comes back when its clones ({clones}) are flattened or removed"));
+    }
+
+    /// <summary>Deletes the other records of an image that loses its name for good.</summary>
+    public static void DeleteBelongings(MonFacts facts, MonChanges changes, ImageInfo image)
+    {
+        if (facts.Store.TryGet(MapKeys.Reservation(image.Id), out _))
+        {
+            changes.Delete(MapKeys.Reservation(image.Id));
+        }
+        if (image.Encryption is not null) { changes.Delete(MapKeys.ImageKey(image.Id)); }
+        changes.PutLabels(image.Id.Value, snapshot: 0, []);
+        // A tenant's key keeps the void right. Without any right there, it would leave the tenant and its bounds.
+        if (!TenantPart.OfPool(facts.Map, image.Pool).IsTenant)
+        {
+            AuthCommands.Forget(facts, changes, image.Pool, image.Id);
+        }
+        changes.DeleteSchedules(schedule => schedule.Image == image.Id.Value);
     }
 }

@@ -6,6 +6,7 @@ using Fastblock.Roles.Mon.Backups;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
+using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
@@ -50,7 +51,9 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
         if (step.Folder == series.Folder) { return Answer(OrderOf(series, now)); }
         if (series.Role is not SeriesRole.Standby)
         {
+            HeldSnapshots? inherited = MirrorRules.HasInheritedBase(series) ? series.Base : null;
             SeriesReset.DropFolder(series);
+            series.Base = inherited;
             series.State.Lost = WorkerInput.Cut(step.Why);
             series.State.LostMs = step.Why.Length == 0 ? 0 : now.WallMillis;
         }

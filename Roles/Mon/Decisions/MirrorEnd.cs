@@ -44,8 +44,9 @@ internal sealed class MirrorEnd(MonFacts facts, MonChanges changes)
         series.Mirror ??= new MirrorRecord();
         series.Mirror.Inherited = MirrorRules.IsHeir(series, Map.Cluster!) ? series.Folder : "";
         series.Mirror.Heir = ByteString.Empty;
+        Inherit(series);
         series.Era = Math.Min(Math.Max(series.Era, series.State.HighestEra), MirrorRules.MaxEra - 1) + 1;
-        (series.Role, series.Folder, series.Base, series.State) = (SeriesRole.Primary, "", null, new SeriesState());
+        (series.Role, series.Folder, series.State) = (SeriesRole.Primary, "", new SeriesState());
         series.CreatedMs = wallMillis;
         series.Removals.Clear();
         return series;
@@ -88,6 +89,17 @@ internal sealed class MirrorEnd(MonFacts facts, MonChanges changes)
         }
         return isMirror ? Remove(series!, isRolledBack: false)
             : changes.IsEmpty ? WrongState("it is no standby in this cluster") : Do(changes);
+    }
+
+    /// <summary>An heir keeps its base, so that its first backup can build on the last one of the former primary.
+    /// </summary>
+    private static void Inherit(SeriesRecord series)
+    {
+        string start = $"{series.Mirror.Inherited}/";
+        bool keepsBase = series.Base is not null && series.State.Manifest.StartsWith(start, StringComparison.Ordinal);
+        if (!keepsBase) { series.Base = null; }
+        series.Mirror.InheritedManifest = keepsBase ? series.State.Manifest[start.Length..] : "";
+        series.Mirror.InheritedBase = series.Base?.Id ?? 0;
     }
 
     private void Unmark(SeriesRecord series, bool isRolledBack)

@@ -33,8 +33,12 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
             }
             series.Members.Add(member = new MirrorMember { Member = step.Member });
         }
-        MonVerdict verdict = changes.NewestImage(member.Image) is { IsNamed: true } known ? Resize(series, known, step)
-            : Create(series, member, step, now);
+        MonVerdict verdict = changes.NewestImage(member.Image) switch
+        {
+            { IsNamed: true } known when step.Parent?.Image != member.Image => Resize(series, known, step),
+            { IsNamed: true } parent => Replace(series, member, parent, step, now),
+            _ => Create(series, member, step, now),
+        };
         if (verdict.Reply.Status is not ControlStatus.StatusOk) { return AsFailure(verdict); }
         if (verdict.Changes is { } made) { changes.Add(made); }
         ImageInfo image = changes.NewestImage(member.Image)!;
@@ -123,6 +127,16 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
             member.Image = other.Id.Value;
             return Resize(series, other, step);
         }
+        return step.Parent is null ? Make(member, step, now) : Failed("the parent of the standby is gone");
+    }
+
+    private MonVerdict Replace(SeriesRecord series, MirrorMember member, ImageInfo parent, JobStandby step,
+        LeaderTime now) => parent.StandbyOf == series.Id && Map.TryGetPool(parent.Pool, out PoolInfo? pool)
+        ? Make(member, new(step) { Pool = pool.Name, Name = parent.Name }, now)
+        : Failed($"{Map.FullName(parent.Id)} is no standby of this mirror any more: remove the mirror");
+
+    private MonVerdict Make(MirrorMember member, JobStandby step, LeaderTime now)
+    {
         MonVerdict made = images.Create(new ControlRequest
         {
             ImageCreateShared = new ImageCreateRequest
@@ -135,6 +149,8 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
                 KeyCheck = step.KeyCheck,
                 Key = step.Keys.FirstOrDefault(),
                 KnowsBands = true,
+                Parent = step.Parent,
+                ReplacesParent = step.Parent is not null,
             },
         }, now);
         member.Image = made.Reply.ImageCreateResult?.Id ?? 0;

@@ -61,6 +61,7 @@ internal sealed class StandbyGuard(MonFacts facts)
         { ImageProgress: { } one } => [one.Image],
         { ImageKeyChange: { } one } => [one.Image],
         { ImageWriters: { } one } => [one.Image],
+        { ImageCreateShared: { ReplacesParent: true, Parent: { } one } } => [one.Image],
         { ImageFlatten: { } one } => [one.Image],
         { LabelChange: { Snapshot: 0 } one } => [one.Image],
         { Trash: { } one } => [one.Image],

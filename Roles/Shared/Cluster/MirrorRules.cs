@@ -21,6 +21,10 @@ internal static class MirrorRules
     public static bool IsHeir(SeriesRecord series, ClusterInfo cluster) =>
         series.State?.Heir == UuidBytes.ToBytes(cluster.Uuid);
 
+    /// <summary>True for an heir whose base still reads like the last backup of the former primary.</summary>
+    public static bool HasInheritedBase(SeriesRecord series) =>
+        series.Base is { } held && held.Id == series.Mirror?.InheritedBase;
+
     /// <summary>Returns the snapshot to which a promotion rolls a member back; 0 = it was never complete.</summary>
     public static ulong CompleteSnapshot(SeriesRecord series, MirrorMember member) =>
         series.Base is { } held && held.Images.Contains(member.Image) && !HasOwnState(series, member) ? held.Id

@@ -25,6 +25,9 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
     private BackupManifest? _checkpoint;
     private KnownStandbys _standbys = new();
 
+    /// <summary>The catalog of the former primary, if the backup builds on its last one.</summary>
+    private BackupCatalog? _inherited;
+
     private bool IsMirrored => repo.Mirrored.Contains(job.Series.Lineage) || job.Series.Mirror is not null;
 
     /// <summary>The time before which layers are too old; 0 = none are.</summary>
@@ -50,7 +53,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
             if (_folder is not null) { await _folder.Files.AbandonAsync(); }
             if (error is StoreException || job.Meter.IsStopped || !MustFinish(held)) { throw; }
             // Each attempt would read the same snapshot, which may have lost blocks for good.
-            if (!HasCheckpoint(held) && _members.Exists(one => one.Source.Port.HasMetDamage))
+            if (!HasCheckpoint(held) && _members.Exists(one => one.Source.HasMetDamage))
             {
                 job.Unreadable = held.Id;
                 throw;
@@ -103,9 +106,11 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         state.OldestLayerMs = manifest.Images.SelectMany(image => image.Tables).Min(one => (long?)one.OldestMs) ?? 0;
         bool isFirst = folder.AcceptedTurn == 0 || folder.Catalog.BeganMs == 0;
         if (isFirst) { (state.VerifiedMs, folder.Catalog.BeganMs) = (taken, taken); }
+        // Copies are no better checked than their originals.
+        if (_inherited is { } old) { state.VerifiedMs = Math.Min(taken, Math.Max(old.VerifiedMs, old.BeganMs)); }
         JobDone done = new() { Snapshot = held.Id };
         await NoteSitesAsync(folder, done);
-        await folder.CommitAsync(done, mustSweep: false);
+        await folder.CommitAsync(done, mustSweep: _inherited is not null);
         job.Context.Log.Info($"{job}: {entry.Name} is complete, {SizeText.Format(entry.UploadedBytes)} uploaded");
     }
 
@@ -164,15 +169,40 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
     /// <returns>For each member the backup to build on, or null.</returns>
     private async ReactorTask<List<PreviousImage?>> FindPreviousAsync(OwnFolder folder)
     {
-        (CatalogEntry? entry, BackupManifest? manifest) = (folder.Newest, null);
+        (SeriesFolder source, CatalogEntry? entry, PackCopies? copies) = (folder.Name, folder.Newest, null);
+        if (entry is null && await FindInheritedAsync() is ({ } head, { } last))
+        {
+            SeriesFiles packs = await SeriesFiles.ListAsync(repo.Repo, head.Folder, RepoFileKind.Pack);
+            (source, entry, _inherited) = (head.Folder, last, head.Catalog);
+            copies = new PackCopies(folder.Files, source, packs);
+        }
+        BackupManifest? manifest = null;
         if (entry is { Differs: false } && job.Series.Base is not null)
         {
-            try { manifest = await repo.Repo.ManifestAsync(folder.Name, CatalogEntries.FileOf(entry)); }
+            try { manifest = await repo.Repo.ManifestAsync(source, CatalogEntries.FileOf(entry)); }
             catch (DamageException) { DamagedRanges.Add(entry, 0, 0, ClusterLimits.MaxImageBytes); }
         }
         return _members.ConvertAll(member => member.Changes is not null
-            && SavedImage.Of(repo.Repo, folder.Name, manifest, member.Record.Member) is { } old
-                ? new PreviousImage(old, entry!, member.Changes, StaleMillis) { Reported = _standbys.Damage } : null);
+            && SavedImage.Of(repo.Repo, source, manifest, member.Record.Member) is { } old
+            && old.Record.Ancestors.Equals(member.Record.Ancestors) // a flatten ends the use of their keys
+                ? new PreviousImage(old, entry!, member.Changes, StaleMillis)
+                {
+                    Reported = _standbys.Damage,
+                    Copies = copies,
+                }
+                : null);
+    }
+
+    /// <returns>Null unless the base of an heir still equals the last backup of the former primary.</returns>
+    private async ReactorTask<(SeriesHead Head, CatalogEntry Entry)?> FindInheritedAsync()
+    {
+        if (!MirrorRules.HasInheritedBase(job.Series) || SeriesFolder.Parse(job.Series.Mirror.Inherited) is not { } old)
+        {
+            return null;
+        }
+        SeriesHead head = await SeriesHead.ReadAsync(repo.Repo, old);
+        return head.Listed.Find(one => $"{CatalogEntries.FileOf(one)}" == job.Series.Mirror.InheritedManifest)
+            is { } entry ? (head, entry) : null;
     }
 
     /// <summary>Throws if a removal or a recovery may have changed what was read.</summary>

@@ -1,3 +1,4 @@
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -18,11 +19,6 @@ internal sealed record BackupMember(CopyImage Source, long TakenMillis, BlockRun
     public static async ReactorTask<BackupMember> OpenAsync(Job job, HeldSnapshots held, ulong id)
     {
         (ImageInfo image, PoolInfo pool) = job.Images.Find(id);
-        if (image.Encryption is not null && image.AncestorsOf(held.Id).Length > 0)
-        {
-            throw new OperatorException(ExitCode.WrongState, "an encrypted clone inherits data under another key, and "
-                + $"cannot be backed up: run 'fastblock image flatten {pool.Name}/{image.Name} --image-key KEY'");
-        }
         SnapshotRecord snapshot = (await job.Images.SnapshotAsync(held, id))!.Record;
         ManifestImage record = new()
         {
@@ -37,6 +33,8 @@ internal sealed record BackupMember(CopyImage Source, long TakenMillis, BlockRun
         };
         await AddLabelsAndKeysAsync(job.Context.Calls, id, record);
         CopyImage source = await job.Images.ReadAsync(snapshot);
+        record.Ancestors.AddRange(source.Client.ForeignAncestors
+            .Select(one => new ManifestAncestor { SizeBytes = one.SizeBytes, WrappedKey = one.WrappedKey }));
         SnapshotStatus? since = await job.Images.SnapshotAsync(job.Series.Base, id);
         if (Sabotage.Is(SabotageKind.UnsafeBaseUsed)) { since?.UnsafeBase = false; }
         return new BackupMember(source, snapshot.CreatedMs, since is null ? null : source.ChangesSince(since), record);

@@ -30,6 +30,8 @@ internal sealed class JobImages(WorkerContext context)
     /// <summary>Opens a standby, and fences the worker of any earlier turn.</summary>
     public ReactorTask<CopyImage> OwnAsync(ulong image, ulong turn) => OpenAsync(image, null, turn);
 
+    public ReactorTask CloseAsync(CopyImage image) => _open.CloseAsync(image);
+
     public ReactorTask CloseAsync() => _open.CloseAllAsync();
 
     private ReactorTask<CopyImage> OpenAsync(ulong id, SnapshotRecord? snapshot, ulong turn)

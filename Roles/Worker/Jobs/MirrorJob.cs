@@ -125,22 +125,14 @@ internal sealed class MirrorJob(Job job, Repository repo)
         (List<ulong> images, _state.UploadedBytes) = ([], 0);
         foreach (ManifestImage member in manifest.Images)
         {
-            images.Add(await PrepareAsync(member));
+            images.Add(await PrepareAsync(member, await FillAncestorsAsync(folder, member)));
             CopyImage target = await job.Images.OwnAsync(images[^1], job.Turn);
             SnapshotStatus? since = await job.Images.SnapshotAsync(job.Series.Base, images[^1]);
-            BackupApplier applier = new(new SavedImage(repo, folder, member), target.Port, job.Meter)
+            await RunAsync(new BackupApplier(new SavedImage(repo, folder, member), target.Port, job.Meter)
             {
                 Applied = since is { UnsafeBase: false } ? SavedImage.Of(repo, folder, old, member.Member) : null,
                 Changes = since is null || isUntouched ? null : target.ChangesSince(since),
-            };
-            try { await applier.RunAsync(); }
-            catch (DamageException damage) when (damage.File is { Kind: RepoFileKind.Pack } pack)
-            {
-                // The primary reads its manifests and tables in each backup, but no data.
-                await _reporter.ReportAsync(new PackDamage { Pack = pack.ToRef(), Zone = (uint)applier.Zone });
-                throw;
-            }
-            _state.UploadedBytes += applier.DownloadedBytes;
+            });
         }
         job.Context.Counters.DownloadedBytes += _state.UploadedBytes;
         done.Snapshot = await job.TakeSnapshotsAsync(images);
@@ -156,6 +148,45 @@ internal sealed class MirrorJob(Job job, Repository repo)
         (_state.ProtectedMs, _state.Facts) = (entry.TakenMs, VersionOf(images));
     }
 
+    private async ReactorTask RunAsync(BackupApplier applier)
+    {
+        try { await applier.RunAsync(); }
+        catch (DamageException damage) when (damage.File is { Kind: RepoFileKind.Pack } pack)
+        {
+            // The primary reads its manifests and tables in each backup, but no data.
+            await _reporter.ReportAsync(new PackDamage { Pack = pack.ToRef(), Zone = (uint)applier.Zone });
+            throw;
+        }
+        _state.UploadedBytes += applier.DownloadedBytes;
+    }
+
+    /// <summary>Brings the new standby of an encrypted clone up to its last stage.</summary>
+    /// <returns>The parent for that; null = the standby needs none, or has it.</returns>
+    private async ReactorTask<AncestorRecord?> FillAncestorsAsync(SeriesFolder folder, ManifestImage member)
+    {
+        AncestorRecord? parent = null;
+        for (int stage = CloneStages.StageOf(member, FindStandby(member)); stage > 0; stage--)
+        {
+            ManifestImage record = CloneStages.RecordOf(member, stage);
+            ulong image = await PrepareAsync(record, parent);
+            CopyImage target = await job.Images.OwnAsync(image, job.Turn);
+            await RunAsync(new BackupApplier(new(repo, folder, record), target.Port, job.Meter) { Origin = stage });
+            await job.Images.CloseAsync(target);
+            parent = CloneStages.AsParent(member, stage, image);
+        }
+        return parent;
+    }
+
+    /// <summary>After 'mon recover' the series may not list it.</summary>
+    private ImageInfo? FindStandby(ManifestImage member)
+    {
+        ClusterMap map = job.Context.Mon.Map;
+        ulong listed = job.Series.Members.FirstOrDefault(one => one.Member == member.Member)?.Image ?? 0;
+        bool isFound = (map.TryGetImage(new ImageId(listed), out ImageInfo? image) && image.IsNamed)
+            || map.TryGetImage(PoolFor(member.Pool), member.Name, out image);
+        return isFound ? image : null;
+    }
+
     /// <returns>Null if it lies in another folder, or has expired.</returns>
     private async ReactorTask<BackupManifest?> AppliedManifestAsync(SeriesFolder folder)
     {
@@ -165,7 +196,7 @@ internal sealed class MirrorJob(Job job, Repository repo)
     }
 
     /// <summary>Makes or updates the standby of a member, and returns its id.</summary>
-    private async ReactorTask<ulong> PrepareAsync(ManifestImage member)
+    private async ReactorTask<ulong> PrepareAsync(ManifestImage member, AncestorRecord? parent)
     {
         await job.StepAsync(new()
         {
@@ -181,6 +212,7 @@ internal sealed class MirrorJob(Job job, Repository repo)
                 Keys = { member.Keys },
                 Labels = { member.Labels },
                 MaxWriters = member.MaxWriters,
+                Parent = parent,
             },
         });
         return job.Series.Members.First(one => one.Member == member.Member).Image;

@@ -136,6 +136,7 @@ internal sealed class OwnFolder
         }
         if (Files.UploadedBytes == 0) { await ReadStoreClockAsync(); }
         long pinsEndedMillis = Expire();
+        Catalog.VerifiedMs = State.VerifiedMs;
         await SeriesIndex.AddAsync(_repo, Name, (_head with { Catalog = Catalog }).Names.Except(_head.Names));
         SeriesHead head = new(Name, await Files.WriteAsync(RepoFileKind.Catalog, Catalog), Catalog);
 

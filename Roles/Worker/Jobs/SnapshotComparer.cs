@@ -33,9 +33,11 @@ internal sealed class SnapshotComparer(SavedImage backup, ImagePort snapshot, Wo
         {
             return await verifier.CheckAsync(backup.Record.Member, number, from);
         }
-        (ZonePort port, ZoneView view) = (new(backup.Repo.Reactor, snapshot, zone), await backup.ViewAsync(number));
+        ZonePort port = await ZonePort.OpenAsync(backup.Repo.Reactor, snapshot, zone);
+        ZoneView view = await backup.ViewAsync(number);
+        BlockSet filled = FilledSince(view, port);
         ZonePlace? next = await verifier.CheckAsync(backup.Record.Member, number, from, (layer, frames) =>
-            view.Layers.Find(one => one.Layer.Ref.Equals(layer)).Visible is { } visible
+            view.Layers.Find(one => one.Layer.Ref.Equals(layer)).Visible?.Without(filled) is { } visible
                 ? Pipeline.RunAsync(frames, FramesAtOnce, frame => CompareAsync(port, frame.Plain,
                     [.. frame.Frame.PartsIn(visible)]))
                 : ReactorTask.Completed);
@@ -52,6 +54,18 @@ internal sealed class SnapshotComparer(SavedImage backup, ImagePort snapshot, Wo
                 await CompareAsync(port, zeros, Array.ConvertAll(runs, run => (run, 0)));
             });
         return slice.NextBlock is { } block ? new ZonePlace(Unlayered, block) : null;
+    }
+
+    /// <summary>Returns the blocks that a late Fill has copied from an ancestor. They have another key now.</summary>
+    private static BlockSet FilledSince(ZoneView view, ZonePort port)
+    {
+        (BlockSet filled, BlockSet nearer) = (port.Zone.None(), port.Zone.None());
+        foreach ((BlockSet saved, BlockSet present) in view.Origins.Zip(port.Origins))
+        {
+            filled.Add(saved.And(nearer));
+            nearer.Add(present);
+        }
+        return filled;
     }
 
     private async ReactorTask CompareAsync(ZonePort port, ReadOnlyMemory<byte> plain, (BlockRun Run, int Place)[] parts)

@@ -46,6 +46,8 @@ internal sealed class LayerWriter(NewFiles files, WorkMeter meter)
         {
             index.Zeros.AddRange(ZoneLayer.EncodeRuns(covered.Without(data).Runs(), 0));
         }
+        index.Inherited.AddRange(port.Origins.Skip(1)
+            .Select(blocks => new InheritedRuns { Runs = { ZoneLayer.EncodeRuns(blocks.And(data).Runs(), 0) } }));
         Invariant.Require(index.CalculateSize() <= FormatRules.MaxIndexBytes);
         layer.DataBytes = data.Bytes;
         layer.Index = await new PackedBlob(index.ToByteArray()).AddToAsync(packs, layer);

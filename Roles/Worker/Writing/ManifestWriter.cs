@@ -55,7 +55,7 @@ internal sealed class ManifestWriter(NewFiles files, WorkMeter meter, BackupMani
         for (long first = 0; first < zones; first += perTable)
         {
             (ZoneTable table, long end) = (new(), Math.Min(zones, first + perTable));
-            bool isSame = previous?.Image.SizeBytes == record.SizeBytes;
+            bool isSame = previous is { Copies: null } && previous.Image.SizeBytes == record.SizeBytes;
             for (long zone = first; zone < end && done < end; zone++)
             {
                 meter.Advance(0);

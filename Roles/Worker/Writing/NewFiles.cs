@@ -46,6 +46,17 @@ internal sealed class NewFiles(Repository repo, SeriesFolder folder, ulong turn,
         }
     }
 
+    /// <summary>Lets the store copy a pack of another folder.</summary>
+    /// <returns>Null if it will not.</returns>
+    public async ReactorTask<RepoFileName?> TryCopyPackAsync(string path, int bytes)
+    {
+        RepoFileName name = NewName(RepoFileKind.Pack);
+        _unpublished.Add(name);
+        bool isCopied = await repo.Store.TryCopyAsync(path, folder.PathOf(name));
+        listing.Add(name, isCopied ? bytes : 0, repo.Reactor.Clock.WallMillis);
+        return isCopied ? name : null;
+    }
+
     /// <summary>Writes a document. A catalog or a checkpoint lets other jobs use all files so far, so it waits for
     /// them.</summary>
     public async ReactorTask<RepoFileName> WriteAsync(RepoFileKind kind, IMessage document)

@@ -12,6 +12,9 @@ namespace Fastblock.Roles.Worker.Writing;
 /// <param name="StaleMillis">Layers from before this time are uploaded again.</param>
 internal sealed record PreviousImage(SavedImage Image, CatalogEntry Entry, BlockRuns Changes, long StaleMillis)
 {
+    /// <summary>Null unless the backup lies in the folder of a former primary.</summary>
+    public PackCopies? Copies { get; init; }
+
     /// <summary>What standbys have failed to read.</summary>
     public List<PackDamage> Reported { get; init; } = [];
 

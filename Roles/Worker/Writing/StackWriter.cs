@@ -25,27 +25,28 @@ internal sealed class StackWriter(NewFiles files, LayerWriter layers, ImagePort 
     /// <returns>The stack, which is null for zeros, and whether it is that of the previous backup.</returns>
     public async ReactorTask<(ZoneStack? Stack, bool IsSame)> SaveAsync(ImageZone zone)
     {
-        ZonePort port = new(files.Repo.Reactor, source, zone);
-        if (previous is not null)
+        if (previous is { Copies: null or { IsRefused: false } })
         {
             ulong member = previous.Image.Record.Member;
             try
             {
                 if (!DamagedRanges.Touch(previous.Entry, member, zone.Offset, zone.End))
                 {
-                    return await UpdateAsync(port, previous);
+                    (ZoneStack? stack, bool isSame) = await UpdateAsync(zone, previous);
+                    if (stack is null || previous.Copies is not { } copies) { return (stack, isSame); }
+                    if (await copies.TryTakeOverAsync(stack) is { } own) { return (own, false); }
                 }
             }
             catch (DamageException) { DamagedRanges.Add(previous.Entry, member, zone.Offset, zone.End); }
         }
-        return (await WriteWholeAsync(port, await zone.BlocksAsync(_stored)), false);
+        return (await WriteWholeAsync(zone, await zone.BlocksAsync(_stored)), false);
     }
 
-    private async ReactorTask<(ZoneStack? Stack, bool IsSame)> UpdateAsync(ZonePort port, PreviousImage before)
+    private async ReactorTask<(ZoneStack? Stack, bool IsSame)> UpdateAsync(ImageZone zone, PreviousImage before)
     {
-        ImageZone zone = port.Zone;
         ZoneStack? old = await before.Image.StackAsync(zone.Number);
-        if (old is not null && !files.Listing.HasPacksOf(old) && !Sabotage.Is(SabotageKind.MissingPackIgnored))
+        SeriesFiles listing = before.Copies?.Listing ?? files.Listing;
+        if (old is not null && !listing.HasPacksOf(old) && !Sabotage.Is(SabotageKind.MissingPackIgnored))
         {
             throw new DamageException(files.Folder.Path, "incomplete");
         }
@@ -60,37 +61,41 @@ internal sealed class StackWriter(NewFiles files, LayerWriter layers, ImagePort 
         {
             changed = changed.Without(zone.None().Add(zone.RunOf(before.Image.SizeBytes, zone.End)).Without(stored));
         }
-        return (await (old is null ? WriteWholeAsync(port, stored.And(changed))
-            : AddLayerAsync(port, old, changed, stored)), false);
+        return (await (old is null ? WriteWholeAsync(zone, stored.And(changed))
+            : AddLayerAsync(zone, old, changed, stored)), false);
     }
 
-    private async ReactorTask<ZoneStack?> AddLayerAsync(ZonePort port, ZoneStack old, BlockSet changed, BlockSet stored)
+    private async ReactorTask<ZoneStack?> AddLayerAsync(ImageZone zone, ZoneStack old, BlockSet changed,
+        BlockSet stored)
     {
         ZoneStack stack = new(old) { Ticks = (old.Ticks % Cycle) + 1, LiveBytes = stored.Bytes };
         uint level = (uint)BitOperations.TrailingZeroCount(stack.Ticks) / LevelBits;
         while (stack.Layers is [_, .., LayerRef top] && (top.Level < level || level == TopLevel))
         {
-            changed.Add((await files.Repo.LayerAsync(files.Folder, top)).Covered);
+            changed.Add((await files.Repo.LayerAsync(previous!.Image.Folder, top)).Covered);
             stack.Layers.RemoveAt(stack.Layers.Count - 1);
         }
         BlockSet data = changed.And(stored);
         if (data.Bytes == stack.LiveBytes || stack.Layers.Count == FormatRules.MaxLayers
             || stack.Layers.Sum(layer => layer.DataBytes) + data.Bytes > MostOverhead * stack.LiveBytes)
         {
-            return await WriteWholeAsync(port, stored);
+            return await WriteWholeAsync(zone, stored);
         }
-        stack.Layers.Add(await layers.WriteAsync(port, data, changed));
+        stack.Layers.Add(await WriteLayerAsync(zone, data, changed));
         stack.Layers[^1].Level = level;
         stack.LiveBytes = Math.Min(stack.LiveBytes, stack.Layers.Sum(layer => layer.DataBytes));
         return stack;
     }
 
-    private async ReactorTask<ZoneStack?> WriteWholeAsync(ZonePort port, BlockSet? stored) =>
-        stored is null || await layers.WriteAsync(port, stored, covered: null) is not { } layer ? null : new ZoneStack
+    private async ReactorTask<ZoneStack?> WriteWholeAsync(ImageZone zone, BlockSet? stored) =>
+        stored is null || await WriteLayerAsync(zone, stored, covered: null) is not { } layer ? null : new ZoneStack
         {
-            Zone = (uint)port.Zone.Number,
+            Zone = (uint)zone.Number,
             Layers = { layer },
             Ticks = (uint)(files.Repo.Options.Draw() % Cycle), // so that zones absorb their layers at different times
             LiveBytes = layer.DataBytes,
         };
+
+    private async ReactorTask<LayerRef?> WriteLayerAsync(ImageZone zone, BlockSet stored, BlockSet? covered) =>
+        await layers.WriteAsync(await ZonePort.OpenAsync(files.Repo.Reactor, source, zone), stored, covered);
 }

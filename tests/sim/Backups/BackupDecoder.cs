@@ -50,9 +50,12 @@ internal sealed class BackupDecoder(RepoAccess access, RepoOptions options, Func
 
     private void Paint(LayerRef layer, string[] packs, Span<byte> zone)
     {
-        LayerIndex index = LayerIndex.Parser.ParseFrom(Open(packs, layer.Index));
+        LayerIndex index = LayerIndex.Parser.ParseFrom(Open(layer, packs, layer.Index));
         int at = 0;
-        foreach (FrameRef frame in index.Frames) { at = Paint(frame.Runs, at, Open(packs, frame.Blob), zone); }
+        foreach (FrameRef frame in index.Frames)
+        {
+            at = Paint(frame.Runs, at, Open(layer, packs, frame.Blob), zone);
+        }
         _ = Paint(index.Zeros, 0, null, zone);
     }
 
@@ -72,13 +75,14 @@ internal sealed class BackupDecoder(RepoAccess access, RepoOptions options, Func
 
     private byte[] Open(string path) => [.. Envelope.Open(access, path, [.. Get(path)])];
 
-    private byte[] Open(string[] packs, BlobRef blob)
+    private byte[] Open(LayerRef layer, string[] packs, BlobRef blob)
     {
         string path = packs[blob.Pack];
         if (_blobs.TryGetValue((path, blob.Offset), out byte[]? known)) { return known; }
         (byte[] file, int end) = (Get(path), (int)(blob.Offset + blob.Length));
+        FileCipher cipher = new(access, layer.Packs[(int)blob.Pack].SealedAs is [_, ..] first ? first : path);
         int length = end > file.Length ? -1
-            : new FileCipher(access, path).Open(blob.Offset, file.AsSpan((int)blob.Offset..end).ToArray(), _plain);
+            : cipher.Open(blob.Offset, file.AsSpan((int)blob.Offset..end).ToArray(), _plain);
         return _blobs[(path, blob.Offset)] = length >= 0 && Blobs.Matches(blob, _plain.AsSpan(0, length))
             ? _plain[..length] : throw new DamageException(path, "corrupt");
     }

@@ -34,6 +34,9 @@ internal sealed class SimStore(SimWorld world)
     /// <summary>A lasting fault. Denied refuses only deletions, and Full only packs.</summary>
     public StoreFault? Outage { get; set; }
 
+    /// <summary>Copies that it makes before it refuses all.</summary>
+    public int CopiesLeft { get; set; } = int.MaxValue;
+
     /// <summary>The lead of its clock.</summary>
     public long SkewMillis { get; set; }
 
@@ -48,6 +51,16 @@ internal sealed class SimStore(SimWorld world)
         }
         Files[path] = (bytes, _clock.WallMillis + SkewMillis);
         Tell("put", path);
+    }
+
+    public bool TryCopy(string from, string to)
+    {
+        if (CopiesLeft-- <= 0 || !Files.TryGetValue(from, out (byte[] Bytes, long Millis) file)) { return false; }
+        Written[to] = Written[from];
+        if (Damaged.Contains(from)) { Damaged.Add(to); }
+        Files[to] = file;
+        Tell("copy", to);
+        return true;
     }
 
     public void Delete(string path)

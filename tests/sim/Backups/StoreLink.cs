@@ -35,6 +35,13 @@ internal sealed class StoreLink(SimStore store, SimSeat seat) : IObjectStore
         ClockSkewMillis = store.SkewMillis;
     }, path.Contains("/pack-", StringComparison.Ordinal) ? StoreFault.Full : StoreFault.Unavailable);
 
+    public async ReactorTask<bool> TryCopyAsync(string from, string to)
+    {
+        bool isCopied = false;
+        await CallAsync(() => isCopied = store.TryCopy(from, to), StoreFault.Full);
+        return isCopied;
+    }
+
     public ReactorTask DeleteAsync(string path) => CallAsync(() => store.Delete(path), StoreFault.Denied);
 
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)

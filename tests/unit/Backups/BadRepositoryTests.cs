@@ -194,7 +194,7 @@ public sealed class BadRepositoryTests
         (SeriesBench bench, List<byte[]> saved) = WithBackups(isEncrypted: true);
         string path = bench.PathsOf(RepoFileKind.Catalog)[^1];
         byte[] file = bench.Store.Files[path].Bytes;
-        file[8] = Envelope.SectorsVersion + 1;
+        file[8] = Envelope.NewerVersion + 1;
         Assert.EndsWith("is truncated or corrupt", bench.Head.Damage!.Message, StringComparison.Ordinal);
         Assert.Equal(saved, bench.Run(bench.Head.SalvageAsync(bench.Repo)).Listed.Select(one => bench.Restore(one)));
 

@@ -28,6 +28,8 @@ internal sealed class MemoryStore(IClock clock) : IObjectStore
         return ReactorTask.Completed;
     }
 
+    public ReactorTask<bool> TryCopyAsync(string from, string to) => throw new NotSupportedException();
+
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)
     {
         await ReactorTask.Completed;

@@ -93,6 +93,8 @@ internal sealed class ReadBench : IObjectStore, IImageIoListener, ILogOutput
     public ReactorTask ListAsync(string folder, string prefix, Action<StoreEntry> visit) =>
         throw new NotSupportedException();
 
+    public ReactorTask<bool> TryCopyAsync(string from, string to) => throw new NotSupportedException();
+
     public ReactorTask DeleteAsync(string path) => throw new NotSupportedException();
 
     public void OnCompleted(ImageIo io) => _ios--;

@@ -148,6 +148,12 @@ internal sealed class CopyRun
     public ReactorTask<CopyImage> OpenAsync(ImageSpec spec, ImageId id, ImageOpenMode mode, IImageKeys? keys,
         ulong snapshot = 0) => _images.OpenAsync(spec, id, snapshot, mode, _session.ImageOptions with { Keys = keys });
 
+    /// <summary>Owns an image without its keys, even an encrypted clone. Only a <c>BackupApplier</c> may write it.
+    /// </summary>
+    public ReactorTask<CopyImage> OwnStoredAsync(ImageSpec spec, ImageId id) =>
+        _images.OpenAsync(spec, id, snapshot: 0, ImageOpenMode.Write,
+            _session.ImageOptions with { Keys = null, MixesKeys = true });
+
     /// <summary>Closes an image before the command ends.</summary>
     public ReactorTask CloseAsync(CopyImage image) => _images.CloseAsync(image);
 
@@ -168,7 +174,7 @@ internal sealed class CopyRun
     /// <returns>Bytes of data.</returns>
     public async ReactorTask<long> CopyInheritedAsync(CopyImage clone)
     {
-        ImageSource todo = new(clone.Port, BlockRuns.Inherited(clone));
+        ImageSource todo = new(clone.Port, BlockRuns.Inherited(clone.Port));
         using ProgressLine? line = ProgressLine.IsWanted(Parsed) ? new(Reactor.Clock, await todo.CountAsync()) : null;
         (CopyPace pace, long bytes) = (new(Reactor), 0);
         _showProgress = () => line?.Show(bytes);

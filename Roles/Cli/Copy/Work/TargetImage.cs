@@ -31,9 +31,12 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
     public UnfinishedRecord? Mark { get; private set; } = image.Client.Info.Unfinished;
 
     /// <param name="keys">Null = the data is written as it is stored.</param>
-    public static async ReactorTask<TargetImage> OwnAsync(CopyRun run, ImageSpec spec, ImageId id, IImageKeys? keys)
+    public static async ReactorTask<TargetImage> OwnAsync(CopyRun run, ImageSpec spec, ImageId id, IImageKeys? keys) =>
+        await OfAsync(run, await run.OpenAsync(spec, id, ImageOpenMode.Write, keys), keys);
+
+    /// <param name="image">Was just opened for writing.</param>
+    public static async ReactorTask<TargetImage> OfAsync(CopyRun run, CopyImage image, IImageKeys? keys)
     {
-        CopyImage image = await run.OpenAsync(spec, id, ImageOpenMode.Write, keys);
         _ = await run.Step().LayoutAsync(); // the mark must be the last one of the previous owner
         return new TargetImage(run, image, keys);
     }

@@ -14,8 +14,8 @@ internal static class Envelope
 {
     public const int HeaderBytes = 16, Version = 1;
 
-    /// <summary>Format of a manifest that has sector sizes. A reader of format 1 would restore other sectors.</summary>
-    public const int SectorsVersion = 2;
+    /// <summary>Format of a document that a reader of format 1 would get wrong.</summary>
+    public const int NewerVersion = 2;
 
     private const int VersionAt = 8, LengthAt = 12;
 
@@ -63,7 +63,7 @@ internal static class Envelope
         Span<byte> body = file[..^Blobs.HashBytes];
         if (!file.EndsWith(SumOf(path, body))) { throw new DamageException(path, "truncated or corrupt"); }
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(body[VersionAt..]);
-        if (version > SectorsVersion) { throw Newer($"the repository's file {path}", version); }
+        if (version > NewerVersion) { throw Newer($"the repository's file {path}", version); }
 
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(body[LengthAt..]);
         byte[] plain = new byte[Math.Min(length, (uint)maxBytes)];

@@ -3,6 +3,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
+using Google.Protobuf;
 
 namespace Fastblock.Roles.Client.Backups.Format;
 
@@ -25,10 +26,20 @@ internal static class FormatRules
 
     private const long MaxTotalBytes = 2 * ClusterLimits.MaxGroupImages * ClusterLimits.MaxImageBytes;
 
+    /// <summary>True if a reader of format 1 would get the document wrong.</summary>
+    public static bool NeedsNewerReader(IMessage document) => document switch
+    {
+        BackupManifest manifest => manifest.Images.Any(image => image.SectorBytes != 0 || image.Ancestors.Count > 0),
+        ZoneTable table => table.Zones.SelectMany(stack => stack.Layers).SelectMany(layer => layer.Packs)
+            .Any(use => use.SealedAs.Length > 0),
+        _ => false,
+    };
+
     public static bool IsValid(BackupCatalog catalog) => catalog.Backups.Count <= MaxBackups
         && (catalog.Name.Length == 0 ? catalog.Backups.Count == 0 : IsFullName(catalog.Name))
         && catalog.Images.Count <= ClusterLimits.MaxGroupImages && catalog.Images.All(IsFullName)
         && catalog is { Cluster.Length: 0 or 16, Heir.Length: 0 or 16, BeganMs: >= 0 and <= MaxMillis }
+        && IsTime(catalog.VerifiedMs)
         && catalog.Backups.All(IsValid) && Ascend(catalog.Backups.Select(entry => entry.Manifest.Turn));
 
     public static bool IsValid(BackupManifest manifest, RepoOptions options) =>
@@ -68,11 +79,16 @@ internal static class FormatRules
 
     private static bool IsValid(ManifestImage image, RepoOptions options) => image.Member != 0
         && Names.IsValid(image.Pool) && Names.IsValid(image.Name) && ImageInfo.IsValidSize(image.SizeBytes)
-        && SectorSize.IsValid(image.SectorBytes)
+        && SectorSize.IsValid(image.SectorBytes) && HasValidAncestors(image)
         && image.Keys.Count <= ClusterLimits.MaxImageKeys && Ascend(image.Tables.Select(table => (ulong)table.Number))
         && image.Tables.All(table => table is { File: not null, DataBytes: >= 0, OldestMs: >= 0 and <= MaxMillis }
             && table.DataBytes <= options.ZonesPerTable * options.ZoneBytes
             && table.Number * options.ZonesPerTable < options.ZonesOf(image.SizeBytes));
+
+    private static bool HasValidAncestors(ManifestImage image) =>
+        image.Ancestors.Count <= (image.Cipher == 0 ? 0 : ClusterLimits.MaxAncestors)
+        && image.Ancestors.All(one => ImageInfo.IsValidSize(one.SizeBytes) && one.SizeBytes <= image.SizeBytes)
+        && image.Ancestors.SkipLast(1).All(one => !one.WrappedKey.IsEmpty);
 
     private static bool IsValid(LayerRef layer, RepoOptions options) =>
         layer is { DataBytes: >= 0, WrittenMs: >= 0 and <= MaxMillis } && layer.DataBytes <= options.ZoneBytes

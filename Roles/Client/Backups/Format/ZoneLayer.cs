@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf.Collections;
 
 namespace Fastblock.Roles.Client.Backups.Format;
@@ -12,6 +13,9 @@ namespace Fastblock.Roles.Client.Backups.Format;
 /// <param name="Covered">These, and the blocks that it records as zeros.</param>
 internal sealed record ZoneLayer(LayerRef Ref, List<LayerFrame> Frames, BlockSet Data, BlockSet Covered)
 {
+    /// <summary>The blocks of <see cref="Data"/> that come from each ancestor of an encrypted clone.</summary>
+    public List<BlockSet> Inherited { get; } = [];
+
     /// <returns>Null if the index breaks a rule of the format.</returns>
     public static ZoneLayer? Decode(LayerRef layer, LayerIndex index, RepoOptions options)
     {
@@ -32,7 +36,7 @@ internal sealed record ZoneLayer(LayerRef Ref, List<LayerFrame> Frames, BlockSet
         if (DecodeRuns(index.Zeros, 0, options) is not { } zeros || zeros.Any(result.Data.HasAny)) { return null; }
         foreach (BlockRun run in zeros) { result.Covered.Add(run); }
         result.Covered.Add(result.Data);
-        return result;
+        return result.TryAddInherited(index, options) ? result : null;
     }
 
     /// <param name="end">End of the run before.</param>
@@ -44,6 +48,20 @@ internal sealed record ZoneLayer(LayerRef Ref, List<LayerFrame> Frames, BlockSet
             yield return (uint)run.Count;
             end = run.End;
         }
+    }
+
+    private bool TryAddInherited(LayerIndex index, RepoOptions options)
+    {
+        if (index.Inherited.Count > ClusterLimits.MaxAncestors) { return false; }
+        BlockSet open = Data;
+        foreach (InheritedRuns inherited in index.Inherited)
+        {
+            if (DecodeRuns(inherited.Runs, 0, options) is not { } runs || !runs.All(open.HasAll)) { return false; }
+            Inherited.Add(new BlockSet(options.ZoneBlocks));
+            foreach (BlockRun run in runs) { Inherited[^1].Add(run); }
+            open = open.Without(Inherited[^1]);
+        }
+        return true;
     }
 
     private static BlockRun[]? DecodeRuns(RepeatedField<uint> numbers, long end, RepoOptions options)

@@ -41,6 +41,23 @@ internal sealed unsafe class FolderFiles(FolderWalk walk, FolderJob job)
         }
     }
 
+    /// <returns>False if the file is missing, or the file system makes no such link.</returns>
+    public bool TryLink(string top, string from, string to)
+    {
+        Require(walk.HasMarker);
+        (string[] old, string[] names) = (from.Split('/'), to.Split('/'));
+        using FolderWalk source = new();
+        source.Open(top, asOwner: false); // the thread acts as the owner already
+        if (!source.HasTop || !source.TryEnter(old[..^1])) { return false; }
+        if (source.StatusOf(old[^1]) is not { IsRegularFile: true }) { return false; }
+        walk.Make(names[..^1]);
+        // Names are random, so one that exists is from an earlier attempt.
+        bool isLinked = Libc.linkat(source.Here, old[^1], walk.Here, names[^1], 0) == 0
+            || Libc.LastErrno is Errno.Exists;
+        if (isLinked) { walk.SyncAll(); }
+        return isLinked;
+    }
+
     public byte[]? Get(string path, long offset, int maxBytes)
     {
         Require(walk.IsRepository || path == FolderWalk.Marker);

@@ -28,6 +28,13 @@ internal sealed class FolderStore(Reactor reactor, string top, long patienceNano
         ClockSkewMillis = skewMillis;
     }
 
+    public async ReactorTask<bool> TryCopyAsync(string from, string to)
+    {
+        bool isLinked = false;
+        await RunAsync(_calls.Begin(to), $"link {to}", writes: true, files => isLinked = files.TryLink(top, from, to));
+        return isLinked;
+    }
+
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)
     {
         byte[]? bytes = null;

@@ -21,6 +21,12 @@ internal interface IObjectStore : IDisposable
     /// caller may reuse the memory only after a success.</summary>
     ReactorTask PutAsync(string path, IReadOnlyList<ReadOnlyMemory<byte>> parts);
 
+    /// <summary>Gives a file a second path, without moving its bytes through this host. The copy is as durable as a
+    /// written file.</summary>
+    /// <returns>False if the store will not copy, or lacks the file. The new path may then have an empty file.
+    /// </returns>
+    ReactorTask<bool> TryCopyAsync(string from, string to);
+
     /// <summary>Reads up to <paramref name="maxBytes"/> from an offset; fewer only if the file ends before.</summary>
     /// <returns>Null if there is no such file.</returns>
     ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes);

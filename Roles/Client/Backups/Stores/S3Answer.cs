@@ -33,6 +33,20 @@ internal sealed class S3Answer(HttpResponseMessage response, Stream body, StallW
         return (response.Headers.Date?.ToUnixTimeMilliseconds() + RoundingMillis - BootClock.Instance.WallMillis) ?? 0;
     }
 
+    /// <returns>False if the server refuses for good, or has ignored the source.</returns>
+    public async Task<bool> ReadCopyAsync()
+    {
+        string text = await ReadTextAsync(MaxErrorBytes);
+        if (Status == 200)
+        {
+            // A server sends this status before it copies, and a failure then only in the text.
+            if (S3Xml.All(text, "Error").Count > 0) { throw FailureOf(text, status: 500); }
+            return S3Xml.All(text, "CopyObjectResult").Count > 0;
+        }
+        S3Exception failure = FailureOf(text);
+        return failure is { Attempts: 1, Fault: not StoreFault.Full } ? false : throw failure;
+    }
+
     public Task ReadDeleteAsync() => Status == 204 || IsOk ? Task.CompletedTask : RequireMissingAsync();
 
     public async Task<string> ReadPageAsync() =>
@@ -88,8 +102,9 @@ internal sealed class S3Answer(HttpResponseMessage response, Stream body, StallW
         if (Status != 404 || S3Xml.Text(text, "Code") != "NoSuchKey") { throw FailureOf(text); }
     }
 
-    private S3Exception FailureOf(string text) => S3Exception.Of(Status, S3Xml.Text(text, "Code") ?? "",
-        S3Xml.Text(text, "Message") ?? "", Header("x-amz-bucket-region") ?? S3Xml.Text(text, "Region"), RetryAfter);
+    private S3Exception FailureOf(string text, int? status = null) => S3Exception.Of(status ?? Status,
+        S3Xml.Text(text, "Code") ?? "", S3Xml.Text(text, "Message") ?? "",
+        Header("x-amz-bucket-region") ?? S3Xml.Text(text, "Region"), RetryAfter);
 
     /// <summary>A date counts by the server's own clock.</summary>
     private TimeSpan RetryAfter => response.Headers.RetryAfter is { } asked

@@ -124,6 +124,7 @@ internal sealed class S3Client(RepoAccess access, long patienceNanos) : IDisposa
             new() { ["host"] = _address.Host, [S3Signer.HashHeader] = Convert.ToHexStringLower(hash) };
         if (access.SessionToken.Length > 0) { headers["x-amz-security-token"] = access.SessionToken; }
         if (request.Range is { } range) { headers["range"] = range; }
+        if (request.CopyOf is { } source) { headers["x-amz-copy-source"] = _address.SourceOf(source); }
         if (request.Body is { } body)
         {
             // A bucket with object lock demands a checksum, and this is the only one that all servers know.

@@ -15,5 +15,8 @@ internal sealed record S3Request(HttpMethod Method, string Key, Func<S3Answer, T
 
     public string? Range { get; init; }
 
+    /// <summary>The key of the object that a PUT copies; null = it is no copy.</summary>
+    public string? CopyOf { get; init; }
+
     public IReadOnlyList<ReadOnlyMemory<byte>>? Body { get; init; }
 }

@@ -49,6 +49,14 @@ internal sealed class S3Store : IObjectStore
         KeepsVersions = hasVersion;
     }
 
+    public async ReactorTask<bool> TryCopyAsync(string from, string to)
+    {
+        bool isCopied = false;
+        S3Request request = new(HttpMethod.Put, _top + to, async answer => isCopied = await answer.ReadCopyAsync());
+        await RunAsync(_calls.Begin(to), $"copy {from}", request with { CopyOf = _top + from });
+        return isCopied;
+    }
+
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)
     {
         byte[]? bytes = null;
