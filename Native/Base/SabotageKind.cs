@@ -1082,6 +1082,18 @@ internal enum SabotageKind
     /// <summary>A primary goes on building on a pack that a standby cannot read.</summary>
     StandbyFindingIgnored,
 
+    /// <summary>A backup does not note which blocks an encrypted clone inherits.</summary>
+    OriginsLeftOut,
+
+    /// <summary>An heir's backup names packs that it has not copied.</summary>
+    RefusedCopyIgnored,
+
+    /// <summary>A verification does not mark the backups whose data it cannot read.</summary>
+    DamageNotMarked,
+
+    /// <summary>An idle series counts as protected anew although its images have changed.</summary>
+    ChangeOverlooked,
+
     /// <summary>The files of a series are taken to have moved with its repository.</summary>
     MovedRepositoryTrusted,
 }

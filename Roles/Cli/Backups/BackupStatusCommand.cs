@@ -67,14 +67,15 @@ internal static class BackupStatusCommand
     }
 
     /// <returns>0 if no backup is known to be there.</returns>
-    private static long ProtectedMillisOf(SeriesStatus one) =>
+    public static long ProtectedMillisOf(SeriesStatus one) =>
         one.Unchecked || one.Record.State.Backup.Length == 0 ? 0 : one.Record.State.ProtectedMs;
 
-    private static (string Field, string Text)[] FaultsOf(SeriesStatus one) =>
+    public static (string Field, string Text)[] FaultsOf(SeriesStatus one) =>
     [
         ("late", one.Late), ("trouble", one.Record.Trouble), ("damage", one.Record.State.Damage),
         ("differs", one.Record.State.Differs), ("warning", one.Record.State.Warning), ("split", one.Record.State.Split),
         ("unchecked", one.Unchecked ? "the repository has moved, and a worker has to look for the files" : ""),
+        ("unverified", one.Unverified),
     ];
 
     private static string JobOf(SeriesStatus one) => one.Running switch

@@ -168,10 +168,12 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
         try { await applier.RunAsync(); }
         catch (DamageException damage)
         {
+            Notice.Tell(await DamageReport.SendAsync(run.Step(), saved.Folder));
             throw new OperatorException(damage.Code, $"backup '{Source}' is damaged: {damage.Message}; choose another "
                 + "backup, or give --skip-damaged to get zeros for the lost data");
         }
         _downloadedBytes += applier.DownloadedBytes;
+        if (LostBytes > 0) { Notice.Tell(await DamageReport.SendAsync(run.Step(), saved.Folder)); }
 
         // The last stage meets the losses of the others again.
         void OnDamage(long offset, long bytes, DamageException damage)

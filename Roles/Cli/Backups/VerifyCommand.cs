@@ -84,7 +84,8 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
         int damaged = entries.Count(entry => !CatalogEntries.IsSound(entry));
         (_backups, _damaged) = (_backups + entries.Count, _damaged + damaged);
         (_readBytes, _verifier) = (_readBytes + _verifier.DownloadedBytes, null);
-        if (cluster is not null && (damaged > 0 || !wasSound)) { await AskWorkerAsync(cluster, series); }
+        if (cluster is null || (damaged == 0 && wasSound)) { return; }
+        Notice.Tell(await DamageReport.SendAsync(cluster, series.Head.Folder));
     }
 
     private static IEnumerable<Fault> FaultsOf(FoundSeries series, BackupVerifier verifier)
@@ -106,22 +107,6 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
                     : new(series.Id, series.Name, entry.Name, "its manifest is damaged");
             }
         }
-    }
-
-    /// <summary>Lets the worker record the damage, or its end. A failure must not hide the findings.</summary>
-    private static async ReactorTask AskWorkerAsync(ClusterSession cluster, FoundSeries series)
-    {
-        try
-        {
-            if (await BackupQueries.SeriesAsync(cluster, new() { Folder = $"{series.Head.Folder}" }) is not [{ } own])
-            {
-                return;
-            }
-            _ = await BackupQueries.ChangeAsync(cluster, new() { Change = SeriesChange.Verify, Series = own.Record.Id },
-                "verification");
-            Notice.Tell($"a worker will verify '{own.Name}', too; the next backup after that is whole");
-        }
-        catch (OperatorException error) { Notice.Tell($"no worker was told about '{series.Name}': {error.Message}"); }
     }
 
     private void TellOnce(string text) => Notice.Tell(_told.Count < MaxNamed && _told.Add(text) ? text : null);

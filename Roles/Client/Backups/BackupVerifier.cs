@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
@@ -89,7 +90,7 @@ internal sealed class BackupVerifier(Repository repo, SeriesFolder folder, WorkM
                 new(repo.Options, done is null && turn == from.Turn ? from.Block : 0, () => maySplit && IsTimeUp);
             done = turn;
             if (await FindDamageAsync(layer, slice, inspect) is { } hull
-                && zone.RangeOf(hull) is (long offset, > 0 and int bytes))
+                && zone.RangeOf(hull) is (long offset, > 0 and int bytes) && !Sabotage.Is(SabotageKind.DamageNotMarked))
             {
                 users.ForEach(entry => DamagedRanges.Add(entry, member, offset, offset + bytes));
             }

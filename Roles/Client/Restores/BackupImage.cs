@@ -59,6 +59,8 @@ internal sealed class BackupImage : IImage
     /// Null = their reads fail.</summary>
     public Action<long, long, DamageException>? OnSkipped { get; set; }
 
+    public bool HasMetDamage { get; private set; }
+
     public int Outstanding => _running + _waiting.Count;
 
     /// <summary>I/Os so far.</summary>
@@ -206,6 +208,7 @@ internal sealed class BackupImage : IImage
 
     private void Lose(ImageZone zone, BlockRun run, DamageException damage)
     {
+        HasMetDamage = true;
         (long offset, int bytes) = zone.RangeOf(run);
         (OnSkipped ?? throw damage)(offset, bytes, damage);
     }

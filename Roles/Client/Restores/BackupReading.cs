@@ -17,7 +17,7 @@ using Fastblock.Roles.Shared.Settings;
 namespace Fastblock.Roles.Client.Restores;
 
 /// <summary>One run of a command that reads an image of a backup, which is pinned meanwhile. The monitors are asked
-/// only to resolve a repository's name, and only at the start.</summary>
+/// only to resolve a repository's name at the start, and learn of damage at the end.</summary>
 internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config, Log log)
 {
     /// <summary>Time that the store gets to delete the pin.</summary>
@@ -39,17 +39,26 @@ internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config,
     public static ExitCode Run(ParseResult parsed, FastblockConfig config, ImageSpec spec,
         (int Bytes, int Count)[] buffers, Func<BackupReading, ReactorTask<ExitCode>> body)
     {
-        (ulong? series, RepoAccess access) = (RepoArguments.SeriesOf(parsed), AccessOf(parsed));
+        (ulong? series, RepoAccess? file) = (RepoArguments.SeriesOf(parsed), RepoArguments.FileOf(parsed));
+        RepoAccess access = file ?? AccessOf(parsed);
         using ClientReactor thread = ClientReactor.Create(classes: buffers);
         Log log = new(parsed.CommandResult.Command.Name, thread.Reactor.Clock, new StderrLogOutput(), config.Log.Level);
-        return thread.RunToEnd(() => RepoSession.UseAsync(thread.Reactor, access, async repo =>
+        BackupReading? reading = null;
+        try
         {
-            BackupChooser chooser = new(repo, spec, series, Warn) { PrefersImage = true };
-            BackupReading reading = new(await chooser.ChooseAsync(), config, log);
-            BackupPin pin = reading.Backup.Pin(Warn);
-            try { return await body(reading); }
-            finally { await reading.CloseAsync(pin); }
-        }));
+            return thread.RunToEnd(() => RepoSession.UseAsync(thread.Reactor, access, async repo =>
+            {
+                BackupChooser chooser = new(repo, spec, series, Warn) { PrefersImage = true };
+                reading = new(await chooser.ChooseAsync(), config, log);
+                BackupPin pin = reading.Backup.Pin(Warn);
+                try { return await body(reading); }
+                finally { await reading.CloseAsync(pin); }
+            }));
+        }
+        finally
+        {
+            if (reading?._image is { HasMetDamage: true } && file is null) { reading.ReportDamage(parsed); }
+        }
 
         void Warn(string text) => log.Warn($"check the backup: {text}");
     }
@@ -75,14 +84,26 @@ internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config,
 
     private static RepoAccess AccessOf(ParseResult parsed)
     {
-        RepoAccess? access = RepoArguments.FileOf(parsed);
-        if (access is not null) { return access; }
+        RepoAccess? access = null;
         _ = ClusterSession.Run(parsed, async session =>
         {
             access = await RepoSession.AccessAsync(session, parsed.GetValue(RepoArguments.Repo));
             return ExitCode.Ok;
         });
         return access!;
+    }
+
+    private void ReportDamage(ParseResult parsed)
+    {
+        try
+        {
+            _ = ClusterSession.Run(parsed, async session =>
+            {
+                if (await DamageReport.SendAsync(session, backup.Head.Folder) is { } line) { log.Warn(line); }
+                return ExitCode.Ok;
+            });
+        }
+        catch (OperatorException error) { log.Warn($"no worker was told about the damage: {error.Message}"); }
     }
 
     /// <returns>Null if the image is not encrypted.</returns>

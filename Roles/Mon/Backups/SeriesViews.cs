@@ -26,6 +26,7 @@ internal sealed class SeriesViews(MonFacts facts, SeriesTargets targets)
             Progress = facts.Workers.JobOf(series, now.Nanos)?.Progress,
             Host = runs ? facts.Workers.Find(series.Worker)?.Host ?? "" : "",
             Late = _lateness.WhyLate(series, now) ?? "",
+            Unverified = _lateness.WhyUnverified(series, now) ?? "",
         };
     }
 

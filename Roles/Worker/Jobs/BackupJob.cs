@@ -128,7 +128,7 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         }
         foreach (BackupMember member in _members)
         {
-            if (await member.HasChangedAsync()) { return false; }
+            if (await member.HasChangedAsync() && !Sabotage.Is(SabotageKind.ChangeOverlooked)) { return false; }
         }
         return SeriesFolder.Parse(job.Series.Folder) is { } name
             && $"{(await SeriesFiles.ListAsync(repo.Repo, name, RepoFileKind.Catalog)).Head}" == state.Catalog;

@@ -48,6 +48,7 @@ internal sealed class LayerWriter(NewFiles files, WorkMeter meter)
         }
         index.Inherited.AddRange(port.Origins.Skip(1)
             .Select(blocks => new InheritedRuns { Runs = { ZoneLayer.EncodeRuns(blocks.And(data).Runs(), 0) } }));
+        if (Sabotage.Is(SabotageKind.OriginsLeftOut)) { index.Inherited.Clear(); }
         Invariant.Require(index.CalculateSize() <= FormatRules.MaxIndexBytes);
         layer.DataBytes = data.Bytes;
         layer.Index = await new PackedBlob(index.ToByteArray()).AddToAsync(packs, layer);

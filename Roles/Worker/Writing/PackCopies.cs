@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
@@ -28,7 +29,7 @@ internal sealed class PackCopies(NewFiles files, SeriesFolder from, SeriesFiles 
         List<PackUse> foreign =
             [.. own.Layers.SelectMany(layer => layer.Packs).Where(use => listing.SizeOf(NameOf(use)) > 0)];
         await Pipeline.RunAsync([.. foreign.Select(NameOf).Distinct()], AtOnce, CopyAsync);
-        if (IsRefused) { return null; }
+        if (IsRefused) { return Sabotage.Is(SabotageKind.RefusedCopyIgnored) ? own : null; }
         foreach (PackUse use in foreign)
         {
             bool isFirstCopy = !files.Repo.Access.Key.IsEmpty && use.SealedAs.Length == 0;

@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Client.Encryption;
 using Google.Protobuf.Collections;
 
 namespace Fastblock.Tests.Sim.Backups;
@@ -27,17 +28,20 @@ internal sealed class BackupDecoder(RepoAccess access, RepoOptions options, Func
         foreach (ManifestImage image in manifest.Images)
         {
             byte[] bytes = new byte[options.ZonesOf(image.SizeBytes) * options.ZoneBytes];
+            List<ImageCipher> ciphers = Contents.CiphersOf(image);
             foreach (ZoneStack stack in image.Tables.SelectMany(table =>
                 ZoneTable.Parser.ParseFrom(Open(Need(RepoFileKind.Table, table.File))).Zones))
             {
                 foreach (LayerRef layer in stack.Layers)
                 {
-                    Paint(layer, [.. layer.Packs.Select(use => Need(RepoFileKind.Pack, use.File))],
-                        bytes.AsSpan((int)(stack.Zone * options.ZoneBytes), (int)options.ZoneBytes));
+                    string[] packs = [.. layer.Packs.Select(use => Need(RepoFileKind.Pack, use.File))];
+                    Paint(layer, packs, bytes, (int)(stack.Zone * options.ZoneBytes), ciphers);
                 }
             }
+            ciphers.ForEach(cipher => cipher.Dispose());
             string name = Contents.FirstName(image.Name);
-            contents[name] = Contents.Decode(name, bytes, isStored: true)[..(int)(image.SizeBytes / Units.SectorBytes)];
+            long[] sectors = Contents.Decode(name, bytes, isStored: false);
+            contents[name] = sectors[..(int)(image.SizeBytes / Units.SectorBytes)];
         }
         return new KnownBackup(files[0], manifest, contents, files);
 
@@ -48,27 +52,35 @@ internal sealed class BackupDecoder(RepoAccess access, RepoOptions options, Func
         }
     }
 
-    private void Paint(LayerRef layer, string[] packs, Span<byte> zone)
+    /// <param name="start">Of the zone.</param>
+    private void Paint(LayerRef layer, string[] packs, byte[] image, int start, List<ImageCipher> ciphers)
     {
         LayerIndex index = LayerIndex.Parser.ParseFrom(Open(layer, packs, layer.Index));
-        int at = 0;
+        List<List<int>> inherited = [.. index.Inherited.Select(one => OffsetsOf(one.Runs, start))];
+        int end = start;
         foreach (FrameRef frame in index.Frames)
         {
-            at = Paint(frame.Runs, at, Open(layer, packs, frame.Blob), zone);
+            byte[] data = Open(layer, packs, frame.Blob);
+            foreach ((int i, int at) in OffsetsOf(frame.Runs, end).Index())
+            {
+                Span<byte> block = image.AsSpan(at, Units.BlockBytes);
+                data.AsSpan(i * Units.BlockBytes, Units.BlockBytes).CopyTo(block);
+                _ = ciphers.ElementAtOrDefault(1 + inherited.FindIndex(one => one.Contains(at)))?.Decrypt(at, block);
+                end = at + Units.BlockBytes;
+            }
         }
-        _ = Paint(index.Zeros, 0, null, zone);
+        foreach (int at in OffsetsOf(index.Zeros, start)) { Array.Clear(image, at, Units.BlockBytes); }
     }
 
-    private static int Paint(RepeatedField<uint> runs, int at, byte[]? data, Span<byte> zone)
+    private static List<int> OffsetsOf(RepeatedField<uint> runs, int at)
     {
-        for (int i = 0, from = 0; i < runs.Count; i += 2)
+        List<int> offsets = [];
+        for (int i = 0; i < runs.Count; i += 2)
         {
             at += (int)runs[i] * Units.BlockBytes;
-            Span<byte> run = zone.Slice(at, (int)runs[i + 1] * Units.BlockBytes);
-            if (data is null) { run.Clear(); } else { data.AsSpan(from, run.Length).CopyTo(run); }
-            (at, from) = (at + run.Length, from + run.Length);
+            for (int n = 0; n < runs[i + 1]; n++, at += Units.BlockBytes) { offsets.Add(at); }
         }
-        return at;
+        return offsets;
     }
 
     private byte[] Get(string path) => find(path) ?? throw new DamageException(path, "missing");

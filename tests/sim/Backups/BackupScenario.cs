@@ -26,7 +26,7 @@ internal sealed class BackupScenario(SimWorld world) : RepoScenario(world)
     {
         ulong kind = World.Seed % Kinds;
         AddSite("a", mons: kind is 5 or 6 or 8 ? 3 : 1, osds: kind == LosesOsd ? Any(2, 3) : kind is 6 or 7 ? 3 : 1);
-        string[] names = [Guest.Group, Guest.Plain, Contents.Secret, Guest.Clone];
+        string[] names = [Guest.Group, Guest.Plain, Contents.Secret, Guest.Clone, Contents.Sealed];
         foreach (string name in new[] { Any(names), Any(names) }.Take(Any(1, 2)).Distinct())
         {
             Create(Site, new Guest(Site, name) { Rearranges = true });

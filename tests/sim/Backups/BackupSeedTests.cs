@@ -32,6 +32,10 @@ public sealed class BackupSeedTests
     [InlineData("backups", SabotageKind.HolesNotZeroed, "wrong data")]
     [InlineData("backups", SabotageKind.LateJobAccepted, "head|given up")]
     [InlineData("backups", SabotageKind.DescriptionNotReadBack, "lost description")]
+    [InlineData("backups", SabotageKind.OriginsLeftOut, "wrong data")]
+    [InlineData("backups", SabotageKind.DamageNotMarked, "called protected", 4UL, 4UL)]
+    [InlineData("backups", SabotageKind.ChangeOverlooked, "protected as of")]
+    [InlineData("sites", SabotageKind.RefusedCopyIgnored, "lacks a file")]
     // The OSDs refuse such a diff, too, so no backup ends.
     [InlineData("backups", SabotageKind.UnsafeBaseUsed, "is damaged", BackupScenario.LosesOsd, BackupScenario.Kinds)]
     [InlineData("sites", SabotageKind.PromoteHalfGroup, "wrong data", 2UL, 2UL)]

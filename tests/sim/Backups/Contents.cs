@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.Harness;
@@ -15,15 +16,32 @@ internal sealed class Contents() : SortedDictionary<string, long[]>(StringCompar
     /// <summary>Images of this name are encrypted.</summary>
     public const string Secret = "secret";
 
+    /// <summary>An encrypted clone with the key of <see cref="Secret"/>, and its parent, if that is encrypted, too.
+    /// </summary>
+    public const string Sealed = "sealed", Middle = "middle";
+
     /// <summary>The image that all stamps name. Their write numbers tell images apart.</summary>
     public const ulong Family = 1;
 
-    private static readonly DataKey Key = new([.. Enumerable.Range(0, DataKey.SizeBytes).Select(i => (byte)i)]);
+    private static readonly DataKey Key = KeyFrom(0), MiddleKey = KeyFrom(100);
 
     public static OneImageKey Keyring { get; } = new(Key);
 
+    public static DataKey KeyOf(string name) => name == Middle ? MiddleKey : Key;
+
     /// <summary>A rename changes only the part behind the dot.</summary>
     public static string FirstName(string image) => image.Split('.')[0];
+
+    /// <summary>Returns the ciphers of an image and of its encrypted ancestors.</summary>
+    public static List<ImageCipher> CiphersOf(ManifestImage image)
+    {
+        List<DataKey> keys = image.Cipher == 0 ? [] : [Key];
+        foreach (ManifestAncestor ancestor in image.Ancestors.Where(one => !one.WrappedKey.IsEmpty))
+        {
+            keys.Add(ParentKey.Unwrap(ancestor.WrappedKey.Span, keys[^1])!);
+        }
+        return keys.ConvertAll(key => new ImageCipher(key));
+    }
 
     /// <param name="isStored">True if the bytes of an encrypted image are still ciphertext.</param>
     public static long[] Decode(string name, byte[] bytes, bool isStored)
@@ -81,4 +99,7 @@ internal sealed class Contents() : SortedDictionary<string, long[]>(StringCompar
     {
         if (WhyNot(expected, expected) is { } why) { throw new SimFailure($"{what} has wrong data: {why}"); }
     }
+
+    private static DataKey KeyFrom(int first) =>
+        new([.. Enumerable.Range(first, DataKey.SizeBytes).Select(i => (byte)i)]);
 }

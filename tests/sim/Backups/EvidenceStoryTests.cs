@@ -46,7 +46,7 @@ public sealed class EvidenceStoryTests
     private abstract class Story(SimWorld world) : SitesStory(world)
     {
         protected List<string> Packs =>
-            [.. Store.Under($"series/{Primary.Folder}/pack-").Where(path => !Store.Damaged.Contains(path))];
+            [.. Store.Under($"series/{Primary.Folder}/pack-").Where(path => !Store.Damaged.ContainsKey(path))];
 
         /// <summary>Lets the guest write until the next backup has data.</summary>
         protected void Write()

@@ -32,14 +32,33 @@ internal sealed class FolderChecker(RepoScenario scenario, Site site, SeriesFold
     /// </summary>
     public bool HasLostHead { get; private set; }
 
-    public bool IsDamaged(KnownBackup backup) => backup.Files.Exists(_store.Damaged.Contains);
+    public bool IsDamaged(KnownBackup backup) => backup.Files.Exists(_store.Damaged.ContainsKey);
 
     public KnownBackup Find(string manifest) => Backups.GetValueOrDefault(RepoFileName.Parse(manifest)!.Value.Turn)
         ?? throw new SimFailure($"the monitors have accepted {manifest}, which no head has listed");
 
+    /// <summary>True if the head is newer than the catalog that a series knows.</summary>
+    public bool IsAheadOf(SeriesState state) => state.Catalog != $"{_head}";
+
+    /// <summary>Reads a backup from the files as they are now.</summary>
+    /// <param name="isExcused">Tells the damaged files that count as whole.</param>
+    /// <exception cref="DamageException">It cannot be read.</exception>
+    public void Restore(KnownBackup backup, Func<string, bool> isExcused)
+    {
+        string head = $"{folder.Path}/{_head}";
+        // Files that are as they were written have been decoded before.
+        if (backup.Files.Append(head).All(path => BytesOf(path) == _store.Written[path])) { return; }
+        BackupDecoder now = new(scenario.Access, scenario.Options, BytesOf);
+        CatalogEntry entry = now.CatalogAt(head).Backups.Single(one => Backups[one.Manifest.Turn] == backup);
+        now.Read(folder, entry).Contents.RequireEqual(backup.Contents, backup.Path);
+
+        byte[]? BytesOf(string path) =>
+            isExcused(path) ? _store.Written[path] : _store.Files.GetValueOrDefault(path).Bytes;
+    }
+
     public void OnChanged(string path, RepoFileName file)
     {
-        if (file == _head && _store.Damaged.Contains(path))
+        if (file == _head && _store.Damaged.ContainsKey(path))
         {
             (MayEnd, HasLostHead) = (true, HasLostHead || _store.Lost.ContainsKey(path));
         }

@@ -5,10 +5,12 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Copy;
+using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.World;
+using Fastblock.Tests.Unit.Kit;
 
 namespace Fastblock.Tests.Sim.Backups;
 
@@ -49,22 +51,32 @@ internal sealed class Guest(Site site, string name)
         ? site.Watch.Store.Map.Snapshots.Groups.Values.Any(group => group.Images.Contains(image.Id.Value))
         : Contents.FirstName(image.Name) == name))];
 
+    private bool IsClone => name is Clone or Contents.Sealed;
+
     public async ReactorTask CreateAsync()
     {
         List<ulong> ids = [];
-        foreach (string one in name switch { Group => ["first", "second"], Clone => ["template"], _ => new[] { name } })
+        string[] names = name == Group ? ["first", "second"] : [IsClone ? $"{name}-base" : name];
+        foreach (string one in names)
         {
-            int sectors = (int)_prng.Between(16, name == Clone ? MaxSectors / 2 : MaxSectors);
+            int sectors = (int)_prng.Between(16, IsClone ? MaxSectors / 2 : MaxSectors);
             ids.Add(await Client.CreateAsync(one, sectors));
             await Client.WriteAsync(await Client.OpenAsync(one), _prng.Below(8), sectors - 8, site.World.Now);
         }
         if (name == Group) { await ChangeGroupAsync(GroupChange.Create, ids); }
-        if (name != Clone) { return; }
-        ControlReply taken = await Client.AskAsync(
-            new() { SnapshotCreate = new() { Snapshots = { new SnapshotName { Image = ids[0], Name = "gold" } } } });
-        ImageCreateRequest clone = new() { Pool = Pool, Name = name, SizeBytes = MaxSectors * Units.SectorBytes };
-        clone.Parent = new() { Image = ids[0], Snapshot = taken.SnapshotListResult.Id };
-        await Client.AskAsync(new() { ImageCreateShared = clone });
+        if (!IsClone) { return; }
+        if (name == Clone || _prng.Below(2) == 0)
+        {
+            _ = await CloneAsync(ids[0], parentKey: null, name, MaxSectors);
+            return;
+        }
+        ulong middle = await CloneAsync(ids[0], parentKey: null, Contents.Middle, MaxSectors / 2);
+        CopyImage image = await Client.OpenAsync(Contents.Middle);
+        for (int i = 0; i < 6; i++)
+        {
+            await Client.WriteAsync(image, _prng.Below(100), 1 + _prng.Below(24), i % 3 == 0 ? 0 : site.World.Now);
+        }
+        _ = await CloneAsync(middle, Contents.KeyOf(Contents.Middle), name, MaxSectors);
     }
 
     /// <summary>Begins to work, unless it is working or may not.</summary>
@@ -95,6 +107,18 @@ internal sealed class Guest(Site site, string name)
         if (_isWriting) { Restart(); }
     }
 
+    private async ReactorTask<ulong> CloneAsync(ulong parent, DataKey? parentKey, string child, int sectors)
+    {
+        ControlReply taken = await Client.AskAsync(
+            new() { SnapshotCreate = new() { Snapshots = { new SnapshotName { Image = parent, Name = "gold" } } } });
+        (DataKey key, long bytes) = (Contents.KeyOf(child), sectors * Units.SectorBytes);
+        ImageCreateRequest clone = child == Clone ? new() { Pool = Pool, Name = child, SizeBytes = bytes }
+            : new OneImageKey(key).CreateImage(Pool, child, bytes).ImageCreateEncrypted;
+        clone.Parent = new() { Image = parent, Snapshot = taken.SnapshotListResult.Id };
+        if (parentKey is not null) { clone.Parent.WrappedKey = ParentKey.Wrap(parentKey, key, new SimSecrets(_prng)); }
+        return (await Client.AskAsync(new() { ImageCreateShared = clone })).ImageCreateResult.Id;
+    }
+
     private async ReactorTask<List<CopyImage>> OpenAsync(ImageOpenMode mode)
     {
         (List<CopyImage> images, long begun) = ([], site.World.Now);
@@ -111,6 +135,7 @@ internal sealed class Guest(Site site, string name)
             CopyImage image = images[_prng.Below(images.Count)];
             await (_prng.Below(OnlyWrites ? 34 : 40) switch
             {
+                >= 30 and < 34 when name == Contents.Sealed => FillAsync(image),
                 >= 34 and < 38 => ResizeAsync(image),
                 38 when name == Group => RegroupAsync(images, image),
                 39 when Rearranges => RenameAsync(image),
@@ -145,11 +170,19 @@ internal sealed class Guest(Site site, string name)
         finally { _isWriting = false; }
     }
 
+    /// <summary>Copies an inherited block into the clone, as a flatten does. It changes only its key.</summary>
+    private async ReactorTask FillAsync(CopyImage image)
+    {
+        long offset = _prng.Below((int)(image.SizeBytes / Units.BlockBytes)) * Units.BlockBytes;
+        Errno status = await image.Client.Parent!.FillAsync(offset, Units.BlockBytes);
+        if (image.Port.FailureOf(status, offset) is { } failure) { throw failure; }
+    }
+
     private ReactorTask ResizeAsync(CopyImage image)
     {
         long[] sectors = SectorsOf(image);
         int size = _prng.Below(2) == 0 ? sectors.Length + _prng.Below(48) - 24 : _prng.Below(3 * MaxSectors / 2);
-        Array.Resize(ref sectors, Math.Clamp(size, name == Clone ? MaxSectors / 2 : 1, MaxSectors));
+        Array.Resize(ref sectors, Math.Clamp(size, IsClone ? MaxSectors / 2 : 1, MaxSectors));
         return ChangeAsync(image, sectors,
             () => Client.ResizeAsync(image.Client.Info.Name, sectors.Length * Units.SectorBytes));
     }

@@ -53,6 +53,9 @@ internal abstract class RepoScenario : Scenario
 
     public PlanRules Rules { get; }
 
+    /// <summary>The time at which each verification began, by its date; looked up only.</summary>
+    public Dictionary<long, long> VerificationStarts { get; } = [];
+
     /// <summary>Chance that a worker fails at a call of the store, or at a commit of the monitors.</summary>
     public int WorkerFaultsPerMillion { get; private set; }
 
@@ -67,7 +70,7 @@ internal abstract class RepoScenario : Scenario
     public override string Describe() => $"{string.Join(", ", Sites.Select(site =>
         $"{site.Mons.Count} monitors, {site.Osds.Count} OSDs"))}; zones of {Options.ZoneBlocks} blocks, {Operations} "
         + $"changes, {Faults} troubles, {_folders.Values.Sum(one => one.Backups.Count)} backups in {_folders.Count} "
-        + "folders";
+        + $"folders, {Sites.Sum(site => site.Protection.Claims)} claims of protection";
 
     public T Any<T>(params T[] choices) => choices[World.Prng.Below(choices.Length)];
 
@@ -114,6 +117,7 @@ internal abstract class RepoScenario : Scenario
         Site site = new(this, name, mons, osds);
         Sites.Add(site);
         site.Watch.OnChanged = OnSeriesChanged;
+        site.Watch.OnChanged += site.Protection.OnChanged;
         site.Open();
         site.Admin.Do(() => RepoIdentity.CreateAsync(RepoOf(site.Admin)));
         return site;
@@ -172,6 +176,7 @@ internal abstract class RepoScenario : Scenario
     protected void CheckContents()
     {
         foreach (FolderChecker folder in _folders.Values) { folder.CheckContents(); }
+        Sites.ForEach(site => site.Protection.CheckContents());
     }
 
     protected void AwaitOnlyBases(Site site) => Until("only the bases are held", () => site.Watch.Store.Map.Images
@@ -206,6 +211,7 @@ internal abstract class RepoScenario : Scenario
     {
         if (path.Split('/') is not [SeriesFolder.Parent, string folder, string file]) { return; }
         FolderOf(folder).OnChanged(path, RepoFileName.Parse(file)!.Value);
+        Sites.ForEach(site => site.Protection.Look());
     }
 
     private void OnSeriesChanged(SeriesRecord old, SeriesRecord series)

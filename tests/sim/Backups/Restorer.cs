@@ -6,6 +6,7 @@ using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Images;
+using Fastblock.Roles.Client.Restores;
 using Fastblock.Tests.Sim.Harness;
 
 namespace Fastblock.Tests.Sim.Backups;
@@ -44,7 +45,8 @@ internal sealed class Restorer(RepoScenario scenario, SiteClient client)
         {
             BackupManifest manifest = await _repo.ManifestAsync(folder, CatalogEntries.FileOf(entry));
             await client.PauseAsync(pauseMillis);
-            await ApplyAsync(new SavedImage(_repo, folder, scenario.Any([.. manifest.Images])), backup, Excuse);
+            SavedImage saved = new(_repo, folder, scenario.Any([.. manifest.Images]));
+            await (saved.Record.Ancestors.Count > 0 ? ReadAsync(saved, backup) : ApplyAsync(saved, backup, Excuse));
         }
         catch (DamageException damage) { Excuse(damage); }
         finally { await pin.EndAsync(); }
@@ -56,6 +58,25 @@ internal sealed class Restorer(RepoScenario scenario, SiteClient client)
             if (backup.HiddenMillis < chosen - (_repo.Options.GraceMillis * 3 / 4)) { return; }
             throw new SimFailure($"a pinned backup cannot be read: {backup.Path}: {damage.Message}");
         }
+    }
+
+    /// <summary>Reads an encrypted clone as an export does. Mirrors apply those.</summary>
+    private async ReactorTask ReadAsync(SavedImage saved, KnownBackup backup)
+    {
+        Log log = new("reader", _repo.Reactor.Clock, new TraceLog(client.Seat.Process.Host));
+        DamageException? damage = null;
+        BackupImage image = new(Target, saved, new OutageWait(_repo.Reactor, log, long.MaxValue))
+        {
+            Ciphers = Contents.CiphersOf(saved.Record),
+            OnSkipped = (_, _, found) => damage = found,
+        };
+        byte[] plain = await SiteClient.ReadAsync(new ImagePort(image));
+        image.EndWaits();
+        image.Ciphers.ForEach(cipher => cipher.Dispose());
+        if (damage is not null) { throw damage; }
+        Contents read = new() { [Contents.Sealed] = Contents.Decode(Contents.Sealed, plain, isStored: false) };
+        read.RequireEqual(backup.Contents, $"the export of {backup.Path}");
+        Count++;
     }
 
     private async ReactorTask ApplyAsync(SavedImage saved, KnownBackup backup, Action<DamageException> excuse)
@@ -74,7 +95,8 @@ internal sealed class Restorer(RepoScenario scenario, SiteClient client)
                 Array.Clear(expected, (int)(offset / Units.SectorBytes), (int)(bytes / Units.SectorBytes));
             },
         }.RunAsync();
-        Contents found = new() { [name] = Contents.Decode(name, await SiteClient.ReadAsync(image), isStored: true) };
+        byte[] stored = await SiteClient.ReadAsync(image.Port);
+        Contents found = new() { [name] = Contents.Decode(name, stored, isStored: true) };
         found.RequireEqual(new() { [name] = expected }, $"the restore of {backup.Path}");
         Count++;
     }

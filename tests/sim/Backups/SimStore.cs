@@ -19,8 +19,11 @@ internal sealed class SimStore(SimWorld world)
     /// <summary>Each file as it was written, also if it is damaged or gone by now; looked up only.</summary>
     public Dictionary<string, byte[]> Written { get; } = [];
 
-    /// <summary>The files that the scenario has changed or lost; looked up only.</summary>
-    public HashSet<string> Damaged { get; } = [];
+    /// <summary>The time at which the scenario has last changed or lost a file; looked up only.</summary>
+    public Dictionary<string, long> Damaged { get; } = [];
+
+    /// <summary>Number of the changes that may have harmed a backup: all but new packs, tables and pins.</summary>
+    public long Losses { get; private set; }
 
     /// <summary>The time at which each lost file went; looked up only.</summary>
     public Dictionary<string, long> Lost { get; } = [];
@@ -33,6 +36,9 @@ internal sealed class SimStore(SimWorld world)
 
     /// <summary>A lasting fault. Denied refuses only deletions, and Full only packs.</summary>
     public StoreFault? Outage { get; set; }
+
+    /// <summary>The paths of all copies; looked up only.</summary>
+    public HashSet<string> Copies { get; } = [];
 
     /// <summary>Copies that it makes before it refuses all.</summary>
     public int CopiesLeft { get; set; } = int.MaxValue;
@@ -56,8 +62,9 @@ internal sealed class SimStore(SimWorld world)
     public bool TryCopy(string from, string to)
     {
         if (CopiesLeft-- <= 0 || !Files.TryGetValue(from, out (byte[] Bytes, long Millis) file)) { return false; }
+        Copies.Add(to);
         Written[to] = Written[from];
-        if (Damaged.Contains(from)) { Damaged.Add(to); }
+        if (Damaged.TryGetValue(from, out long at)) { Damaged[to] = at; }
         Files[to] = file;
         Tell("copy", to);
         return true;
@@ -89,14 +96,14 @@ internal sealed class SimStore(SimWorld world)
         (int at, int kind) = (world.Prng.Below(bytes.Length), world.Prng.Below(4));
         bytes[at] ^= (byte)(1 << world.Prng.Below(8));
         Files[path] = (kind == 0 ? bytes[..at] : bytes, Files[path].Millis);
-        Damaged.Add(path);
+        Damaged[path] = world.Now;
         if (kind >= 2 && Files.Remove(path)) { Lost[path] = world.Now; }
         Tell(kind >= 2 ? "lose" : "rot", path);
     }
 
     public void Lose(string path)
     {
-        Damaged.Add(path);
+        Damaged[path] = world.Now;
         Files.Remove(path);
         Lost[path] = world.Now;
         Tell("lose", path);
@@ -107,13 +114,14 @@ internal sealed class SimStore(SimWorld world)
         byte[] bytes = [.. Files[path].Bytes];
         bytes[at] ^= 1;
         Files[path] = (bytes, Files[path].Millis);
-        Damaged.Add(path);
+        Damaged[path] = world.Now;
         Tell("rot", path);
     }
 
     private void Tell(string what, string path)
     {
         world.Trace.Add(world.Now, "store", TraceKind.Note, text: $"{what} {path}");
+        if (what is not ("put" or "copy") || path.Contains("/catalog-", StringComparison.Ordinal)) { Losses++; }
         OnChanged?.Invoke(path);
     }
 }

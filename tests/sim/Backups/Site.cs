@@ -33,6 +33,7 @@ internal sealed class Site : ClusterScenario
     })
     {
         (_scenario, Name, Watch) = (scenario, name, new SiteWatch(this));
+        Protection = new ProtectionChecker(scenario, this);
         Workers = [.. Enumerable.Range(0, 2 + World.Prng.Below(2)).Select(i => new WorkerNode(scenario, this, i))];
         Admin = NewClient("admin");
     }
@@ -40,6 +41,8 @@ internal sealed class Site : ClusterScenario
     public string Name { get; }
 
     public SiteWatch Watch { get; }
+
+    public ProtectionChecker Protection { get; }
 
     public List<WorkerNode> Workers { get; }
 

@@ -15,6 +15,7 @@ using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
+using Fastblock.Tests.Unit.Kit;
 
 namespace Fastblock.Tests.Sim.Backups;
 
@@ -113,7 +114,8 @@ internal sealed class SiteClient
 
     public async ReactorTask<CopyImage> OpenAsync(string name, ImageOpenMode mode = ImageOpenMode.Write)
     {
-        ImageClient client = new(Links, Links.Options with { Keys = Contents.Keyring }, Seat.Reactor.Prng);
+        OneImageKey keys = new(Contents.KeyOf(name));
+        ImageClient client = new(Links, Links.Options with { Keys = keys }, Seat.Reactor.Prng);
         ImageOpenResult opened = await client.OpenAsync(Pool, name, mode, Seat.Process.Host.Name, Calls.TimeoutNanos);
         if (!opened.IsOk) { throw new OperatorException(ExitCode.Failed, $"{name}: {opened.Text}"); }
         _open.Add(new CopyImage(client, ImageSpec.ParseInPool(Pool, name)));
@@ -136,13 +138,13 @@ internal sealed class SiteClient
         finally { data.Release(); }
     }
 
-    public static async ReactorTask<byte[]> ReadAsync(CopyImage image)
+    public static async ReactorTask<byte[]> ReadAsync(ImagePort port)
     {
-        (ImageIo io, byte[] bytes) = (new(image.Port), new byte[image.SizeBytes]);
+        (ImageIo io, byte[] bytes) = (new(port), new byte[port.Image.SizeBytes]);
         io.Prepare(ImageOp.Read, 0, bytes.Length);
         try
         {
-            await image.Port.DoAsync(io);
+            await port.DoAsync(io);
             io.CopyTo(bytes);
             return bytes;
         }
@@ -155,7 +157,7 @@ internal sealed class SiteClient
         foreach (CopyImage image in images)
         {
             string name = Contents.FirstName(image.Spec.Image);
-            found[name] = Contents.Decode(name, await ReadAsync(image), isStored: false);
+            found[name] = Contents.Decode(name, await ReadAsync(image.Port), isStored: false);
         }
         return found;
     }

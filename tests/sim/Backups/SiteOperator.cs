@@ -5,6 +5,8 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;
+using Fastblock.Roles.Client.Encryption;
+using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Mirrors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
@@ -19,6 +21,9 @@ internal sealed class SiteOperator(RepoScenario scenario, Site site, Site other)
     public Guest Guest => site.Guests[0];
 
     public SeriesRecord Series => Guest.Series!;
+
+    /// <summary>Null = the operator has no image key.</summary>
+    public IImageKeys? Keys { get; set; }
 
     private MirrorRecord Settings => new() { Site = site.Name, Name = $"{ClusterScenario.PoolName}/{Guest.Name}" };
 
@@ -61,6 +66,7 @@ internal sealed class SiteOperator(RepoScenario scenario, Site site, Site other)
         SiteClient client = site.Admin;
         client.Note($"mirror {name}");
         MonCalls calls = client.Calls.Within(3 * Units.NanosPerSecond);
-        return new MirrorAdmin(calls, new MirrorImages(calls, client.Links, client.Links.Options, name));
+        ImageClientOptions options = client.Links.Options with { Keys = Keys };
+        return new MirrorAdmin(calls, new MirrorImages(calls, client.Links, options, name));
     }
 }

@@ -51,6 +51,7 @@ internal sealed class SiteWatch(Site site)
             _commits.Add((store.Revision, site.World.Now));
             foreach (ImageInfo image in store.Map.Images) { LookAt(image); }
             LookAtSeries();
+            site.Protection.Look();
             site.Workers.ForEach(worker => worker.MayFail());
         }
     }

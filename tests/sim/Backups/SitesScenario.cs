@@ -27,6 +27,7 @@ internal class SitesScenario(SimWorld world) : RepoScenario(world)
     public override void Run()
     {
         Build();
+        Store.CopiesLeft = Any(0, 3, int.MaxValue, int.MaxValue);
         BeginTrouble();
         for (long end = World.Now + TroubleNanos; World.Now < end; World.RunFor(Millis(300)))
         {
@@ -39,11 +40,14 @@ internal class SitesScenario(SimWorld world) : RepoScenario(world)
         CheckContents();
     }
 
-    protected void Build()
+    /// <param name="name">Of the guest; null = any.</param>
+    protected void Build(string? name = null)
     {
         Site first = AddSite("a", mons: World.Seed % 11 == 5 ? 3 : 1, osds: 1);
         Site second = AddSite("b", mons: World.Seed % 11 == 6 ? 3 : 1, osds: World.Seed % 11 == 7 ? 3 : 1);
-        string name = Any(Guest.Group, Guest.Group, Guest.Group, Guest.Plain, Contents.Secret, Guest.Clone);
+        // An encrypted clone that has gone its own way cannot rejoin, so seeds with force have none.
+        name ??= World.Seed % 6 == 3 ? Contents.Sealed
+            : Any(Guest.Group, Guest.Group, Guest.Group, Guest.Plain, Contents.Secret, Guest.Clone);
         Create(first, new Guest(first, name));
         second.Guests.Add(new Guest(second, name));
         second.Guests[0].Ledger.Last.After = [];

@@ -25,9 +25,9 @@ internal abstract class SitesStory(SimWorld world) : SitesScenario(world)
     }
 
     /// <summary>Builds the sites, and leaves the primary without a plan and without writes.</summary>
-    protected void BuildQuiet()
+    protected void BuildQuiet(string? name = null)
     {
-        Build();
+        Build(name);
         Guest.Settle();
         Guest.OnlyWrites = true;
         PlanRecord plan = Sites[0].Watch.Store.Backups.Plans.Values.Single();

@@ -19,6 +19,10 @@ internal sealed class StoreLink(SimStore store, SimSeat seat) : IObjectStore
 
     public Action? OnCall { get; init; }
 
+    /// <summary>Gets each file of which a caller has received other bytes than were written, and the time of the read.
+    /// </summary>
+    public Action<string, long>? OnDamage { get; init; }
+
     public string Location => "the simulated store";
 
     public long ClockSkewMillis { get; private set; }
@@ -46,9 +50,16 @@ internal sealed class StoreLink(SimStore store, SimSeat seat) : IObjectStore
 
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)
     {
-        byte[]? file = null;
+        (byte[]? file, long began) = (null, _world.Now);
         await CallAsync(() => file = store.Files.GetValueOrDefault(path).Bytes);
-        return file?[(int)Math.Min(offset, file.Length)..(int)Math.Min(offset + maxBytes, file.Length)];
+        if (store.Damaged.ContainsKey(path) && !RangeOf(file).SequenceEqual(RangeOf(store.Written[path])))
+        {
+            OnDamage?.Invoke(path, began);
+        }
+        return file is null ? null : RangeOf(file);
+
+        byte[] RangeOf(byte[]? all) =>
+            all?[(int)Math.Min(offset, all.Length)..(int)Math.Min(offset + maxBytes, all.Length)] ?? [];
     }
 
     public async ReactorTask ListAsync(string folder, string prefix, Action<StoreEntry> visit)

@@ -1,10 +1,14 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Rpc;
+using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Worker.Jobs;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
+using Google.Protobuf;
 
 namespace Fastblock.Tests.Sim.Backups;
 
@@ -12,6 +16,7 @@ namespace Fastblock.Tests.Sim.Backups;
 internal sealed class WorkerNode(RepoScenario scenario, Site site, int number) : ISimNode
 {
     private readonly SimWorld _world = scenario.World;
+    private readonly List<(Guid Instance, string Path, long At)> _damageRead = [];
     private JobRunner? _runner;
 
     public SimHost Host { get; } = scenario.World.AddHost($"{site.Name}-worker{number}");
@@ -46,6 +51,11 @@ internal sealed class WorkerNode(RepoScenario scenario, Site site, int number) :
         client.Seat.Do(_runner.Start);
     }
 
+    /// <summary>Lists the damaged files of a folder that one of its lives has read, with the times.</summary>
+    public IEnumerable<(string Path, long At)> DamageRead(ByteString instance, string folder) => _damageRead
+        .Where(one => UuidBytes.ToBytes(one.Instance) == instance && one.Path.Split('/')[1] == folder)
+        .Select(one => (one.Path, one.At));
+
     public void MayFail()
     {
         if (!_world.Prng.Chance(scenario.WorkerFaultsPerMillion)) { return; }
@@ -54,7 +64,11 @@ internal sealed class WorkerNode(RepoScenario scenario, Site site, int number) :
 
     private StoreLink Open(SiteClient client)
     {
-        Stores.Add(new StoreLink(scenario.Store, client.Seat) { OnCall = MayFail });
+        Stores.Add(new StoreLink(scenario.Store, client.Seat)
+        {
+            OnCall = MayFail,
+            OnDamage = (path, at) => _damageRead.Add((client.Links.Options.Instance, path, at)),
+        });
         return Stores[^1];
     }
 
