@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
@@ -26,7 +27,6 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
     /// <param name="open">The images that this run makes or finishes.</param>
     public async ReactorTask AddClientsAsync(HashSet<ImageSpec> open)
     {
-        if (Site.Description.Clients.Count == 0) { return; }
         Dictionary<string, AuthClient> present = [];
         _ = MonCalls.Accepted(await run.Calls.PagesAsync(new() { AuthList = new() { Paged = true } }, reply =>
         {
@@ -41,6 +41,7 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         {
             AddClient(client, present.GetValueOrDefault(client.Name), strangers);
         }
+        if (targets.IsMirror) { NoteFurtherRights(present.Values, open); }
     }
 
     public void AddSubsystems()
@@ -71,6 +72,24 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
                 AddVolume(name, volume, shared.Contains(volume.Image));
             }
         }
+    }
+
+    /// <summary>A switch takes no right away, though the other site may have revoked it.</summary>
+    private void NoteFurtherRights(IEnumerable<AuthClient> present, HashSet<ImageSpec> open)
+    {
+        HashSet<string> pools = [.. open.Select(image => image.Pool)];
+        ILookup<string, AuthRecord> described = Site.Description.Clients.ToLookup(client => client.Name);
+        foreach (AuthClient client in present.OrderBy(one => one.Name, StringComparer.Ordinal))
+        {
+            AuthRecord? same = described[client.Name]
+                .FirstOrDefault(one => client.Keys.All(key => one.Keys.Any(other => other.PublicKey == key)));
+            List<AuthGrantName?> known = [.. same?.Grants.Select(NameOf) ?? []];
+            if (!client.Grants.Any(grant => Reaches(grant) && !known.Contains(grant))) { continue; }
+            plan.Notes.Add($"client {client.Name} keeps a key or a right to these volumes that the other site lacks");
+        }
+
+        bool Reaches(AuthGrantName grant) =>
+            grant.Image.Length == 0 ? pools.Contains(grant.Pool) : open.Contains(new(grant.Pool, grant.Image));
     }
 
     /// <param name="strangers">For each pool that has any, an image that this run does not restore.</param>

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.CommandLine;
 using System.IO;
 using System.Linq;
 using System.Text.Json;
@@ -11,7 +12,8 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Backups;
 
-/// <summary>What the restore of a pool or a site will do, and what it cannot. A refused step stops no other.</summary>
+/// <summary>What the restore of a pool or a site, or the switch of a site, will do, and what it cannot. A refused step
+/// stops no other.</summary>
 internal sealed class SitePlan(CopyRun run)
 {
     /// <summary>Names of one kind that the text shows. JSON has all.</summary>
@@ -33,6 +35,9 @@ internal sealed class SitePlan(CopyRun run)
 
     /// <summary>Images that lived, and have no backup in this repository.</summary>
     public List<string> Unprotected { get; } = [];
+
+    /// <summary>Images of a mirrored site that have no counterpart here.</summary>
+    public List<string> LeftBehind { get; } = [];
 
     /// <summary>Images whose names are taken, as by an earlier run.</summary>
     public List<string> Kept { get; } = [];
@@ -59,6 +64,33 @@ internal sealed class SitePlan(CopyRun run)
     {
         Failures.Add(text);
         LacksSettings = true;
+    }
+
+    /// <summary>Refuses a command that could not ask.</summary>
+    public static void RequireTerminal(ParseResult parsed)
+    {
+        if (parsed.GetValue(SiteRestore.Yes) || !Console.IsInputRedirected) { return; }
+        throw new OperatorException(ExitCode.Usage,
+            "there is no terminal to ask for a confirmation: nothing was done; --yes does it without asking");
+    }
+
+    /// <param name="outcome">What the failure says.</param>
+    public void RequireSettings(string outcome)
+    {
+        if (!LacksSettings || run.Parsed.GetValue(SiteRestore.Partial)) { return; }
+        throw new OperatorException(ExitCode.WrongState, $"{outcome}, since some settings cannot be restored: mend "
+            + "what the lines above name, and repeat the command, or go on without them with --partial");
+    }
+
+    /// <param name="outcome">What a refusal says.</param>
+    public async ReactorTask ConfirmAsync(string question, string outcome)
+    {
+        if (run.Parsed.GetValue(SiteRestore.Yes)) { return; }
+        RequireTerminal(run.Parsed);
+        Console.Error.Write($"{question} [y/N] ");
+        string? answer = await run.BlockAsync(Console.ReadLine);
+        if (answer?.Trim().ToUpperInvariant() is "Y" or "YES") { return; }
+        throw new OperatorException(ExitCode.Failed, outcome);
     }
 
     public async ReactorTask RunAsync()
@@ -90,6 +122,7 @@ internal sealed class SitePlan(CopyRun run)
         }
         WriteNames(output, "images that exist, and stay as they are", Kept);
         WriteNames(output, "images without a backup in this repository", Unprotected);
+        WriteNames(output, "images that were not promoted here", LeftBehind);
         Notes.ForEach(note => output.WriteLine($"  note: {note}"));
         Failures.ForEach(failure => output.WriteLine($"  cannot be restored: {failure}"));
     }

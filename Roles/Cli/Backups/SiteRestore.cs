@@ -30,7 +30,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
 
     public static readonly Option<bool> Yes = new("--yes")
     {
-        Description = "With a pool or --all: do not ask. Needed where there is no terminal.",
+        Description = "Do not ask before the plan is carried out. Needed where there is no terminal.",
     };
 
     public static readonly Option<bool> DryRun = new("--dry-run")
@@ -40,7 +40,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
 
     public static readonly Option<bool> Partial = new("--partial")
     {
-        Description = "With a pool or --all: go on although some settings are refused. No repetition adds them later.",
+        Description = "Go on although some settings of the plan are refused. No repetition adds them later.",
     };
 
     /// <summary>Images or groups that are filled at once.</summary>
@@ -72,8 +72,8 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         int known = _plan.Failures.Count;
         if (!isDry && !_plan.IsEmpty)
         {
-            RequireSettings("nothing was done");
-            await ConfirmAsync();
+            _plan.RequireSettings("nothing was done");
+            await _plan.ConfirmAsync("Restore this?", "nothing was done");
             try { await CarryOutAsync(); }
             finally { _plan.Failures.Skip(known).ToList().ForEach(failure => Notice.Tell($"not restored: {failure}")); }
         }
@@ -87,17 +87,10 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         run.Aftermath = "repeat the command, which goes on from here";
         await _plan.RunAsync();
         run.Aftermath = "";
-        RequireSettings("no image was filled");
+        _plan.RequireSettings("no image was filled");
         run.Aftermath = "repeat the command, which goes on from here";
         await FillAsync();
         run.Aftermath = "";
-    }
-
-    private void RequireSettings(string outcome)
-    {
-        if (!_plan.LacksSettings || run.Parsed.GetValue(Partial)) { return; }
-        throw new OperatorException(ExitCode.WrongState, $"{outcome}, since some settings cannot be restored: mend "
-            + "what the lines above name, and repeat the command, or go on without them with --partial");
     }
 
     private async ReactorTask MakePlanAsync()
@@ -135,7 +128,8 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
 
         _plan.Refresh(_targets.RefreshAsync);
         await settings.AddSchedulesAsync(WillExist);
-        settings.AddPlansAndMirrors(setup, described, await BackupQueries.SeriesAsync(run.Step(), new()), WillExist);
+        settings.AddPlans(setup, described, WillExist);
+        settings.AddMirrors(setup, described, await BackupQueries.SeriesAsync(run.Step(), new()));
         SiteAccess access = new(run, _targets, _plan);
         access.AddSubsystems();
         await access.AddClientsAsync([.. _open.Select(one => one.Name)]);
@@ -258,22 +252,6 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         long[] times = [.. _open.Select(one => one.Backup.Entry.TakenMs)];
         output.WriteLine($"  {SizeText.Format(_open.Sum(one => one.Saved.DataBytes))} of data, from backups of "
             + $"{WallTime.Format(times.Min())} to {WallTime.Format(times.Max())}");
-    }
-
-    private async ReactorTask ConfirmAsync()
-    {
-        if (run.Parsed.GetValue(Yes)) { return; }
-        if (Console.IsInputRedirected)
-        {
-            throw new OperatorException(ExitCode.Usage,
-                "there is no terminal to ask for a confirmation: nothing was done; --yes does it without asking");
-        }
-        Console.Error.Write("Restore this? [y/N] ");
-        string? answer = await run.BlockAsync(Console.ReadLine);
-        if (answer?.Trim().ToUpperInvariant() is not ("Y" or "YES"))
-        {
-            throw new OperatorException(ExitCode.Failed, "nothing was done");
-        }
     }
 
     private void PrintResult(bool isDry)

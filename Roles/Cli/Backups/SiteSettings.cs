@@ -38,7 +38,7 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
         else if (changes.Count > 0)
         {
             string text = $"pool {name} has images already, and keeps its other limits, quotas, tenant or trash";
-            if (targets.IsWholeSite) { plan.FailSetting(text); }
+            if (targets is { IsWholeSite: true, IsMirror: false }) { plan.FailSetting(text); }
             else { plan.Notes.Add(text); }
         }
     }
@@ -92,16 +92,16 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
 
     /// <param name="setup">As of the start.</param>
     /// <param name="added">The described repository that this run adds or uses.</param>
-    public void AddPlansAndMirrors(BackupSetupResult setup, RepoRecord? added, List<SeriesStatus> present,
-        Func<ulong, ulong, bool> willExist)
+    public void AddPlans(BackupSetupResult setup, RepoRecord? added, Func<ulong, ulong, bool> willExist)
     {
         foreach (RepoRecord repo in Site.Description.Repos)
         {
-            ulong? id = setup.Repos.FirstOrDefault(one => one.Record.Uuid == repo.Uuid)?.Record.Id;
+            ulong? id = OwnOf(setup, repo)?.Id;
             if (id is null && repo != added)
             {
-                plan.Notes.Add($"the cluster also had repository {repo.Name} in {repo.Location}: repeat the command "
-                    + "with its file, for its volumes, plans and mirrors");
+                string remedy = targets.IsMirror ? "its plans are left out"
+                    : "repeat the command with its file, for its volumes, plans and mirrors";
+                plan.Notes.Add($"the cluster also had repository {repo.Name} in {repo.Location}: {remedy}");
                 continue;
             }
             HashSet<(uint, ulong, ulong)?> planned = [.. setup.Plans.Select(one => one.Record)
@@ -111,10 +111,23 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
                 bool isMissing = !planned.Contains(targets.Find(old.Pool, old.Image, old.Group));
                 if (isMissing && willExist(old.Image, old.Group)) { AddPlan(repo, old); }
             }
-            AddMirrors(repo, [.. present.Where(one => one.Record.Repo == id).Select(one => one.Record.Lineage)],
-                setup.Repos.FirstOrDefault(one => one.Record.Id == id)?.Record);
         }
     }
+
+    /// <inheritdoc cref="AddPlans"/>
+    public void AddMirrors(BackupSetupResult setup, RepoRecord? added, List<SeriesStatus> present)
+    {
+        foreach (RepoRecord repo in Site.Description.Repos)
+        {
+            RepoRecord? own = OwnOf(setup, repo);
+            if (own is null && repo != added) { continue; }
+            AddMirrors(repo, [.. present.Where(one => one.Record.Repo == own?.Id).Select(one => one.Record.Lineage)],
+                own);
+        }
+    }
+
+    private static RepoRecord? OwnOf(BackupSetupResult setup, RepoRecord described) =>
+        setup.Repos.FirstOrDefault(one => one.Record.Uuid == described.Uuid)?.Record;
 
     private void AddPlan(RepoRecord repo, PlanRecord old)
     {
@@ -158,8 +171,8 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
         });
 
     private async ReactorTask<ulong> IdOfAsync(RepoRecord described) =>
-        (await BackupQueries.SetupAsync(run.Step())).Repos.FirstOrDefault(one => one.Record.Uuid == described.Uuid)
-            ?.Record.Id ?? throw new OperatorException(ExitCode.NotFound, "its repository was not added");
+        OwnOf(await BackupQueries.SetupAsync(run.Step()), described)?.Id
+        ?? throw new OperatorException(ExitCode.NotFound, "its repository was not added");
 
     private List<ControlRequest> ChangesOf(PoolRecord pool, string name, PoolInfo? old, (long Data, long Sizes) needed)
     {

@@ -29,6 +29,9 @@ internal sealed class SiteTargets(CopyRun run, SiteView site, (string From, stri
 
     public bool IsWholeSite => pools is null;
 
+    /// <summary>True if the described site lives on, and hands its volumes over.</summary>
+    public bool IsMirror { get; init; }
+
     public bool Covers(string pool) => pools is null || pools.Value.From == pool;
 
     public string Local(string pool) => pools?.To ?? pool;

@@ -14,6 +14,8 @@ namespace Fastblock.Roles.Cli.Mirrors;
 /// <summary><c>fastblock mirror</c>: the command lines.</summary>
 internal static class MirrorCommand
 {
+    private static readonly Option<bool> All = new("--all") { Description = "All pools, in the place of a name." };
+
     public static Command Create() =>
         new ManualCommand("mirror", "Keep a standby of another cluster's volume, and switch between the sites.")
         {
@@ -30,7 +32,8 @@ internal static class MirrorCommand
         };
         return OfVolume(new("add",
             "Make a standby that follows the backups of an image, a group or a pool, or change its --rate.",
-            "fastblock mirror add vol/db --from safe --site lyon", "fastblock mirror add vol --from safe --site lyon")
+            "fastblock mirror add vol/db --from safe --site lyon", "fastblock mirror add vol --from safe --site lyon",
+            "fastblock mirror add --all --from safe --site lyon")
             { from, Site, Pool, CopyOptions.StoredRate, Series, SiteChoice.Cluster },
             mirror => MirrorSetup.AddAsync(mirror, mirror.Parsed.GetRequiredValue(from)),
             (pool, parsed, _) => pool.AddAsync(parsed.GetRequiredValue(from)));
@@ -102,9 +105,11 @@ internal static class MirrorCommand
         {
             Description = "The primary is lost: go on from the last complete backup. Its newer writes are lost.",
         };
-        return OfVolume(new("promote", "Make a standby the primary, once it has the last backup of the demoted one.",
-            "fastblock mirror promote vol/db", "fastblock mirror promote vol/db --force")
-            { force, Repo, CommonOptions.ImageKey, CopyOptions.NoProgress },
+        return OfVolume(new("promote", "Make a standby the primary, once it has the last backup of the demoted one. "
+                + "--all also takes over the other site's limits, schedules, plans, subsystems and clients.",
+            "fastblock mirror promote vol/db", "fastblock mirror promote vol/db --force",
+            "fastblock mirror promote --all")
+            { force, Repo, SiteRestore.Yes, SiteRestore.Partial, CommonOptions.ImageKey, CopyOptions.NoProgress },
             mirror => MirrorSwitch.PromoteAsync(mirror, mirror.Parsed.GetValue(force)),
             (pool, _, body) => pool.PromoteAsync(body));
     }
@@ -118,26 +123,39 @@ internal static class MirrorCommand
     private static ManualCommand OfVolume(ManualCommand command, Func<MirrorRun, ReactorTask> body,
         Func<PoolMirror, ParseResult, Func<MirrorRun, ReactorTask>, ReactorTask> ofPool)
     {
-        Argument<string> name = CopyOptions.Named("POOL/GROUP|POOL/IMAGE|POOL", "The volume, or all of a pool.");
-        return command.With([name], Group).Does(parsed =>
+        Argument<string?> name = new("POOL/GROUP|POOL/IMAGE|POOL")
         {
-            string text = parsed.GetRequiredValue(name);
-            ImageSpec? spec = text.Contains('/') ? ImageSpec.Parse(text) : null;
-            string pool = spec?.Pool ?? ImageSpec.ParseName(text, "pool");
-            Option[] unfit = spec is null ? [Series, Group] : [SiteChoice.Cluster];
-            if (Array.Find(unfit, one => parsed.GetResult(one) is { Implicit: false }) is { } option)
+            Description = "The volume, or all of a pool.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        return command.With([name], Group, All).Does(parsed =>
+        {
+            string? text = parsed.GetValue(name);
+            if (parsed.GetValue(All) != text is null)
             {
-                throw new OperatorException(ExitCode.Usage,
-                    $"{option.Name} is only for {(spec is null ? "one volume" : "a pool")}");
+                throw new OperatorException(ExitCode.Usage, "give a volume, a pool, or --all");
             }
+            ImageSpec? spec = text?.Contains('/') is true ? ImageSpec.Parse(text) : null;
+            string? pool = text is null ? null : spec?.Pool ?? ImageSpec.ParseName(text, "pool");
+            Refuse(spec is null, "one volume", Series, Group);
+            Refuse(spec is not null, "a pool, or --all", SiteChoice.Cluster);
+            Refuse(text is null, "a volume or a pool", Pool);
+            Refuse(text is not null, "--all", SiteRestore.Yes, SiteRestore.Partial);
             return CopyRun.Run(parsed, async run =>
             {
                 _ = await run.Step().MapAsync();
-                await MirrorRun.RequireRightAsync(run, text);
+                await MirrorRun.RequireRightAsync(run, text ?? "--all");
                 if (spec is null) { await ofPool(new PoolMirror(run, pool), parsed, body); }
                 else { await RunAsync(new MirrorRun(run, spec), body); }
                 return ExitCode.Ok;
             });
+
+            void Refuse(bool isUnfit, string use, params Option[] options)
+            {
+                Option? given = Array.Find(options, one => parsed.GetResult(one) is { Implicit: false });
+                if (!isUnfit || given is null) { return; }
+                throw new OperatorException(ExitCode.Usage, $"{given.Name} is only for {use}");
+            }
         });
     }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
+using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Backups;
@@ -18,7 +19,8 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Cli.Mirrors;
 
 /// <summary>One run of a command about all mirrored volumes of a pool. A volume that fails stops no other.</summary>
-internal sealed class PoolMirror(CopyRun run, string pool)
+/// <param name="pool">Null = the whole site.</param>
+internal sealed class PoolMirror(CopyRun run, string? pool)
 {
     /// <summary>Volumes at once. Most of their time is spent waiting for a worker.</summary>
     private const int AtOnce = 16;
@@ -31,24 +33,32 @@ internal sealed class PoolMirror(CopyRun run, string pool)
 
     private ClusterMap Map => run.Calls.Mon.Map;
 
+    private string Scope => pool is null ? "all pools" : $"pool '{pool}'";
+
     public async ReactorTask AddAsync(string from)
     {
         RepoRecord record = BackupQueries.RepoOf(await BackupQueries.SetupAsync(run.Step()), from).Record;
-        FollowedPool? earlier = record.Followed.FirstOrDefault(one => one.Name == pool);
-        MirrorRecord settings = new(MirrorOptions.SettingsOf(run.Parsed, "", earlier?.Mirror)) { Name = "" };
         List<SeriesStatus> present = await BackupQueries.SeriesAsync(run.Step(), new() { Repo = record.Id });
-        FollowedPool followed = new() { Name = pool, Mirror = settings };
+        HashSet<ulong> lineages = [.. present.Select(one => one.Record.Lineage)];
+        List<FollowedPool> followed = [];
         List<FollowedVolume> volumes = await WithRepoAsync(from, async repo =>
         {
             SiteView primary = await SiteChoice.ChooseAsync(repo, run.Parsed, pool, except: Map.Cluster!.Uuid);
-            followed.Cluster = primary.Description.Cluster;
-            return FollowedVolume.ListNew(repo, primary, followed, [.. present.Select(one => one.Record.Lineage)]);
+            if (pool is null) { await new SiteHandover(run, primary).AddPoolsAsync(); }
+            foreach (string name in pool is null ? primary.Description.Pools.Select(one => one.Name) : [pool])
+            {
+                MirrorRecord? earlier = record.Followed.FirstOrDefault(one => one.Name == name)?.Mirror;
+                MirrorRecord settings = new(MirrorOptions.SettingsOf(run.Parsed, "", earlier)) { Name = "" };
+                followed.Add(new() { Cluster = primary.Description.Cluster, Name = name, Mirror = settings });
+            }
+            return followed.SelectMany(one => FollowedVolume.ListNew(repo, primary, one, lineages)).ToList();
         });
         if (volumes.Select(one => one.WhyNotIn(Map)).FirstOrDefault(why => why is not null) is { } obstacle)
         {
-            throw new OperatorException(ExitCode.Exists, $"no mirror was added: {obstacle}, or give --pool");
+            throw new OperatorException(ExitCode.Exists,
+                $"no mirror was added: {obstacle}{(pool is null ? "" : ", or give --pool")}");
         }
-        await FollowAsync(record.Id, followed);
+        foreach (FollowedPool one in followed) { await FollowAsync(record.Id, one); }
         foreach (FollowedVolume volume in volumes)
         {
             ControlReply reply = await run.Calls.TryAsync(new() { MirrorChange = volume.ToRequest(record.Id) });
@@ -58,7 +68,7 @@ internal sealed class PoolMirror(CopyRun run, string pool)
             _results.Add(($"mirror '{name}' added", json => json.WriteString("name", name)));
         }
         Notice.Tell(BackupQueries.WhyNoWorker(await BackupQueries.SetupAsync(run.Step()), record));
-        Finish($"site '{settings.Site}' mirrors each volume of pool '{pool}' that has a plan, also future ones");
+        Finish($"site '{followed[0].Mirror.Site}' mirrors each volume of {Scope} that has a plan, also future ones");
     }
 
     public async ReactorTask RunAsync(Func<MirrorRun, ReactorTask> body)
@@ -77,10 +87,21 @@ internal sealed class PoolMirror(CopyRun run, string pool)
     public async ReactorTask PromoteAsync(Func<MirrorRun, ReactorTask> body)
     {
         List<SeriesStatus> volumes = await ListAsync(MirrorList.IsMirrored);
-        await AdoptPlansAsync(volumes);
+        (SiteHandover? handover, string? trouble) = (null, null);
+        if (pool is null) { (handover, trouble) = await PrepareHandoverAsync(volumes); }
+        if (handover is not null) { await handover.AddPlansOfPoolsAsync(); }
+        else
+        {
+            foreach (string one in PoolsOf(volumes)) { await AdoptPlansAsync(one, volumes); }
+        }
         await ForEachAsync(volumes, body);
         // Until all are promoted, the other site may go on as the primary, and make new volumes.
-        if (_failures.Count == 0) { _ = await UnfollowAsync(); }
+        if (_failures.Count == 0)
+        {
+            if (trouble is not null) { throw new OperatorException(ExitCode.Failed, trouble); }
+            if (handover is not null) { await handover.AddSettingsAsync(); }
+            _ = await UnfollowAsync();
+        }
         Finish();
     }
 
@@ -91,21 +112,73 @@ internal sealed class PoolMirror(CopyRun run, string pool)
         // A lost primary may not have heard of a standby that the other site has promoted.
         await ForEachAsync(await ListAsync(one => MirrorList.IsMirrored(one) || (!needsAll && one.Rules is not null)),
             body);
-        foreach (SeriesStatus standby in (await ListAsync(MirrorList.IsMirrored)).DistinctBy(one => one.Repo)
-            .Where(one => one.Record.Role is SeriesRole.Standby))
+        foreach (SeriesStatus standby in (await ListAsync(MirrorList.IsMirrored))
+            .Where(one => one.Record.Role is SeriesRole.Standby && Covers(PoolOf(one)))
+            .DistinctBy(one => (one.Repo, PoolOf(one))))
         {
             await FollowPrimaryAsync(standby);
         }
         Finish();
     }
 
+    private static string PoolOf(SeriesStatus series) => series.Name.Split('/')[0];
+
+    private bool Covers(string name) => pool is null || name == pool;
+
+    /// <summary>Lists the covered pools that have images of these volumes.</summary>
+    private SortedSet<string> PoolsOf(List<SeriesStatus> volumes)
+    {
+        IEnumerable<string> used = volumes.SelectMany(one => one.Record.Base?.Images ?? [])
+            .Select(image => Map.FullName(new ImageId(image)).Split('/')[0]);
+        return new(pool is null ? used.Concat(volumes.Select(PoolOf)) : [pool], StringComparer.Ordinal);
+    }
+
+    /// <summary>Reads the description of the one site that this cluster follows. The end of a promotion ends that, so
+    /// a later run brings back no right that was taken away since.</summary>
+    /// <returns>The handover, or why there is none although there should be. A promotion needs no repository.</returns>
+    private async ReactorTask<(SiteHandover?, string?)> PrepareHandoverAsync(List<SeriesStatus> volumes)
+    {
+        SitePlan.RequireTerminal(run.Parsed);
+        ulong own = SeriesFolder.SiteOf(Map.Cluster!.Uuid);
+        List<(string Repo, ulong Site)> sources = [];
+        foreach (RepoRecord repo in await ReposAsync())
+        {
+            sources.AddRange(repo.Followed.Select(one =>
+                (repo.Name, UuidBytes.TryRead(one.Cluster, out Guid uuid) ? SeriesFolder.SiteOf(uuid) : own)));
+        }
+        sources.AddRange(volumes.Where(one => one.Record.Role is not SeriesRole.Primary)
+            .Select(one => (one.Repo, SeriesFolder.Parse(one.Record.Folder)?.Site ?? own)));
+        sources = [.. sources.Where(one => one.Site != own).DistinctBy(one => one.Site)];
+        if (sources.Count > 1)
+        {
+            throw new OperatorException(ExitCode.Usage, "this cluster mirrors several sites: promote pool by pool");
+        }
+        if (sources is not [(string name, ulong site)]) { return (null, null); }
+        string why = "the other site has left no description";
+        try
+        {
+            SiteView? other = await WithRepoAsync(name, repo => SiteFiles.ReadAsync(repo, site));
+            if (other is not null) { return (new SiteHandover(run, other), null); }
+        }
+        catch (OperatorException error) { why = error.Message; }
+        return (null, run.Parsed.GetValue(SiteRestore.Partial) ? null : "the volumes are promoted, but lack their "
+            + $"settings: {why}; repeat the command, or go on without them with --partial");
+    }
+
+    private async ReactorTask<List<RepoRecord>> ReposAsync()
+    {
+        string? name = run.Parsed.GetValue(MirrorOptions.Repo);
+        return [.. (await BackupQueries.SetupAsync(run.Step())).Repos.Select(one => one.Record)
+            .Where(repo => (name ?? repo.Name) == repo.Name)];
+    }
+
     private async ReactorTask<List<SeriesStatus>> ListAsync(Func<SeriesStatus, bool> isMeant, bool mayBeEmpty = false)
     {
         string? repo = run.Parsed.GetValue(MirrorOptions.Repo);
-        List<SeriesStatus> all = await BackupQueries.SeriesAsync(run.Step(), new() { Name = pool });
+        List<SeriesStatus> all = await BackupQueries.SeriesAsync(run.Step(), new() { Name = pool ?? "" });
         all = all.FindAll(one => (repo ?? one.Repo) == one.Repo && isMeant(one) && !IsInTrash(one.Record));
         return all.Count > 0 || mayBeEmpty ? all : throw new OperatorException(ExitCode.NotFound,
-            $"there is no such mirror in a pool '{pool}': 'fastblock mirror ls' lists them");
+            $"there is no such mirror in {Scope}: 'fastblock mirror ls' lists them");
 
         bool IsInTrash(SeriesRecord series) =>
             Map.TryGetImage(new(series.Image), out ImageInfo? image) && !image.IsNamed;
@@ -115,6 +188,7 @@ internal sealed class PoolMirror(CopyRun run, string pool)
     private void RequireAllMirrored(List<SeriesStatus> volumes)
     {
         HashSet<ulong> mirrored = [.. volumes.SelectMany(one => one.Record.Base?.Images ?? [])];
+        SortedSet<string> pools = PoolsOf(volumes);
         Refuse(image => !mirrored.Contains(image.Id.Value), "have no known standby",
             "wait for the next backup of a new image, or demote the volumes one by one");
         Refuse(image => image.HasWriters, "have writers", "stop them, or run 'fastblock image fence' for dead ones");
@@ -122,7 +196,8 @@ internal sealed class PoolMirror(CopyRun run, string pool)
         void Refuse(Func<ImageInfo, bool> isLeft, string why, string advice)
         {
             string[] names = [.. Map.Images.Where(one => one is { IsNamed: true, IsEmptied: false, IsStandby: false })
-                .Where(isLeft).Select(image => Map.FullName(image.Id)).Where(name => name.Split('/')[0] == pool)];
+                .Where(isLeft).Select(image => Map.FullName(image.Id))
+                .Where(name => pools.Contains(name.Split('/')[0]))];
             if (names.Length == 0) { return; }
             string more = names.Length > MaxNamed ? $", and {names.Length - MaxNamed} more" : "";
             throw new OperatorException(ExitCode.WrongState, $"nothing was demoted, since these images {why}: "
@@ -132,27 +207,28 @@ internal sealed class PoolMirror(CopyRun run, string pool)
 
     /// <summary>Gives a pool without a plan that of the primary's pool. Each volume would otherwise get its own, and
     /// new ones none.</summary>
-    private async ReactorTask AdoptPlansAsync(List<SeriesStatus> volumes)
+    private async ReactorTask AdoptPlansAsync(string name, List<SeriesStatus> volumes)
     {
         BackupSetupResult setup = await BackupQueries.SetupAsync(run.Step());
-        if (!Map.TryGetPool(pool, out PoolInfo? own)) { return; }
-        foreach (IGrouping<ulong, PlanRules> ofRepo in volumes.Select(one => one.Record)
+        if (!Map.TryGetPool(name, out PoolInfo? own)) { return; }
+        foreach (IGrouping<ulong, PlanRules> ofRepo in volumes.Where(one => PoolOf(one) == name)
+            .Select(one => one.Record)
             .Where(one => one is { Image: not 0, Role: not SeriesRole.Primary, State.Rules: not null })
             .GroupBy(one => one.Repo, one => one.State.Rules))
         {
-            if (setup.Plans.Any(one => one.Record.Repo == ofRepo.Key && one.Target == pool)) { continue; }
+            if (setup.Plans.Any(one => one.Record.Repo == ofRepo.Key && one.Target == name)) { continue; }
             PlanRules usual = ofRepo.CountBy(rules => rules).MaxBy(one => one.Value).Key;
             PlanRecord plan = new() { Repo = ofRepo.Key, Pool = own.Id.Value, Rules = usual };
             // A promotion must not fail for a plan.
             ControlReply reply = await run.Calls.TryAsync(new() { PlanChange = new() { Plan = plan } });
-            Notice.Tell(reply.Status is ControlStatus.StatusOk ? null : $"pool '{pool}' got no plan: {reply.Text}");
+            Notice.Tell(reply.Status is ControlStatus.StatusOk ? null : $"pool '{name}' got no plan: {reply.Text}");
         }
     }
 
     /// <summary>Follows the pool that has a standby's volume at the site which takes over.</summary>
     private async ReactorTask FollowPrimaryAsync(SeriesStatus standby)
     {
-        SeriesRecord series = standby.Record;
+        (SeriesRecord series, string own) = (standby.Record, PoolOf(standby));
         ulong site = UuidBytes.TryRead(series.State.Heir, out Guid heir) && heir != Guid.Empty
             ? SeriesFolder.SiteOf(heir) : SeriesFolder.Parse(series.Folder)?.Site ?? 0;
         FollowedPool? followed = await WithRepoAsync(standby.Repo, async repo =>
@@ -164,10 +240,10 @@ internal sealed class PoolMirror(CopyRun run, string pool)
         });
         if (followed is null)
         {
-            Notice.Tell($"new volumes of the other site are not mirrored yet: run 'fastblock mirror add {pool}' later");
+            Notice.Tell($"new volumes of the other site are not mirrored yet: run 'fastblock mirror add {own}' later");
             return;
         }
-        followed.Mirror = new(series.Mirror) { Pool = followed.Name == pool ? series.Mirror.Pool : pool };
+        followed.Mirror = new(series.Mirror) { Pool = followed.Name == own ? series.Mirror.Pool : own };
         await FollowAsync(series.Repo, followed);
     }
 
@@ -177,23 +253,22 @@ internal sealed class PoolMirror(CopyRun run, string pool)
         MirrorChangeRequest request =
             new() { Change = MirrorChange.Follow, Repo = repo, Cluster = followed.Cluster, Mirror = mirror };
         _ = await run.Calls.AskAsync(new() { MirrorChange = request },
-            $"new volumes of pool '{pool}' are not mirrored");
+            $"new volumes of pool '{followed.Name}' are not mirrored");
     }
 
     /// <returns>False if the pool has followed none.</returns>
     private async ReactorTask<bool> UnfollowAsync()
     {
-        string? name = run.Parsed.GetValue(MirrorOptions.Repo);
-        List<RepoRecord> repos = [.. (await BackupQueries.SetupAsync(run.Step())).Repos.Select(one => one.Record)
-            .Where(repo => (name ?? repo.Name) == repo.Name)
-            .Where(repo => repo.Followed.Any(one => MirrorRules.PoolOf(one) == pool))];
-        foreach (RepoRecord repo in repos)
+        List<(ulong Repo, string Pool)> followed = [.. (await ReposAsync())
+            .SelectMany(repo => repo.Followed, (repo, one) => (repo.Id, Pool: MirrorRules.PoolOf(one)))
+            .Where(one => Covers(one.Pool)).Distinct()];
+        foreach ((ulong repo, string name) in followed)
         {
             MirrorChangeRequest request =
-                new() { Change = MirrorChange.Unfollow, Repo = repo.Id, Mirror = new() { Pool = pool } };
-            _ = await run.Calls.AskAsync(new() { MirrorChange = request }, $"pool '{pool}' still gets new standbys");
+                new() { Change = MirrorChange.Unfollow, Repo = repo, Mirror = new() { Pool = name } };
+            _ = await run.Calls.AskAsync(new() { MirrorChange = request }, $"pool '{name}' still gets new standbys");
         }
-        return repos.Count > 0;
+        return followed.Count > 0;
     }
 
     private async ReactorTask ForEachAsync(List<SeriesStatus> volumes, Func<MirrorRun, ReactorTask> body)

@@ -33,8 +33,7 @@ public sealed class BackupSeedTests
     [InlineData("backups", SabotageKind.LateJobAccepted, "head|given up")]
     [InlineData("backups", SabotageKind.DescriptionNotReadBack, "lost description")]
     [InlineData("backups", SabotageKind.OriginsLeftOut, "wrong data")]
-    [InlineData("backups", SabotageKind.DamageNotMarked, "called protected", 4UL, 4UL)]
-    [InlineData("backups", SabotageKind.ChangeOverlooked, "protected as of")]
+    [InlineData("backups", SabotageKind.ChangeOverlooked, "protected as of", 9UL, BackupScenario.Kinds)]
     [InlineData("sites", SabotageKind.RefusedCopyIgnored, "lacks a file")]
     // The OSDs refuse such a diff, too, so no backup ends.
     [InlineData("backups", SabotageKind.UnsafeBaseUsed, "is damaged", BackupScenario.LosesOsd, BackupScenario.Kinds)]

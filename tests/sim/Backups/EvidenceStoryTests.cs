@@ -43,6 +43,14 @@ public sealed class EvidenceStoryTests
     public void A_full_repository_loses_the_packs_of_a_killed_worker() =>
         SitesStory.Tell("orphans", world => new KilledWorker(world));
 
+    [Fact]
+    public void A_verification_ends_the_protection_by_a_rotten_backup() =>
+        SitesStory.Tell("rottenbackup", world => new RottenBackup(world));
+
+    [Fact]
+    public void Damage_that_is_not_marked_is_noticed() => Defect.MustBeNoticed(SabotageKind.DamageNotMarked,
+        "is called protected", A_verification_ends_the_protection_by_a_rotten_backup);
+
     private abstract class Story(SimWorld world) : SitesStory(world)
     {
         protected List<string> Packs =>
@@ -73,6 +81,20 @@ public sealed class EvidenceStoryTests
             if (Primary.State.Damage.Length == 0) { throw new SimFailure("no damage is reported"); }
             Assert.True(Primary.State.NeedsRepair);
             Assert.False(FolderOf(Primary.Folder).IsDamaged(BackUp()));
+        }
+    }
+
+    private sealed class RottenBackup(SimWorld world) : Story(world)
+    {
+        public override void Run()
+        {
+            BuildQuiet();
+            KnownBackup backup = BackUp();
+            Sites[1].Workers.ForEach(worker => worker.Host.Kill());
+            foreach (string pack in Packs) { Store.Flip(pack, at: 20); }
+            Verify();
+            Until("the finding", () => Primary.State.Damage.Length == 0 ? "there is none" : null);
+            Assert.NotEqual(backup.Manifest.TakenMs, Primary.State.ProtectedMs);
         }
     }
 
