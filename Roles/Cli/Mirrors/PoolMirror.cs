@@ -5,6 +5,7 @@ using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Cli.Access;
 using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Client.Admin;
@@ -102,7 +103,8 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
             if (handover is not null) { await handover.AddSettingsAsync(); }
             _ = await UnfollowAsync();
         }
-        Finish();
+        bool hasClients = handover is { HasClients: true } && _failures.Count == 0;
+        Finish(keyCommand: hasClients ? AuthRefreshCommand.MoveLineOf(Map.Cluster!) : null);
     }
 
     /// <summary>Demotes or rejoins, and then follows the pool at the other site.</summary>
@@ -284,12 +286,15 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
     private async ReactorTask<T> WithRepoAsync<T>(string name, Func<Repository, ReactorTask<T>> work) =>
         await RepoSession.UseAsync(run.Reactor, await RepoSession.AccessAsync(run.Step(), name), work);
 
-    private void Finish(string? summary = null)
+    /// <param name="keyCommand">Points the key files of the other site to this one.</param>
+    private void Finish(string? summary = null, string? keyCommand = null)
     {
+        if (keyCommand is not null) { summary = $"key files of the other site work here after:\n    {keyCommand}"; }
         CommandOutput.Print(run.Json, json =>
         {
             json.WriteStartObject();
             json.WriteString("pool", pool);
+            json.WriteString("key_command", keyCommand ?? "");
             json.WriteStartArray("volumes");
             foreach ((_, Action<Utf8JsonWriter> fields) in _results)
             {

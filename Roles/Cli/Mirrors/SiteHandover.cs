@@ -22,6 +22,8 @@ internal sealed class SiteHandover(CopyRun run, SiteView site)
 
     private readonly SiteTargets _targets = new(run, site, pools: null) { IsMirror = true };
 
+    public bool HasClients => site.Description.Clients.Count > 0;
+
     public async ReactorTask AddPoolsAsync()
     {
         await _targets.RefreshAsync();

@@ -1,4 +1,5 @@
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.E2e.Packages;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Backups;
@@ -20,6 +21,32 @@ public sealed class RepositoryFixtureTests
                 same out $model
             done < expected
             fastblock backup verify --repo sealed.repo
+            """);
+    }
+
+    [NeedsRelease("0.4.0")]
+    public void A_plan_of_the_previous_release_goes_on_incrementally()
+    {
+        using BackupRig rig = new();
+        rig.Run($$"""
+            old() { '{{TestPackages.Released("0.4.0")}}' "$@"; }
+            start() { $1 vstart --dir ../old --osds 1 --pgs 4 --size 2G --nbd-port 0 --no-bench --detach; }
+            trap 'fastblock vstart stop --dir ../old' EXIT
+            start old
+            export FASTBLOCK_CONFIG=$PWD/../old/fastblock.toml
+            head -c 32M /dev/urandom > first.raw; old image import first.raw vol/x
+            old repo add nas $PWD/nas --out nas.repo; old backup plan add vol/x --every 10s --keep last=99
+            first=$(old backup now vol/x | grep -om1 '@[0-9]*-[0-9.]*')
+            old vstart stop --dir ../old; start fastblock
+
+            fastblock bench rw vol/x --rw randwrite --time 0.001 --depth 1; fastblock image export vol/x last.raw
+            for _ in $(seq 200); do
+                fastblock image export vol/x@latest - --repo nas.repo | cmp -s - last.raw && break || sleep 1
+            done
+            fastblock backup restore vol/x$first vol/first; fastblock image export vol/first - | cmp - first.raw
+            fastblock backup restore vol/x vol/last; fastblock image export vol/last - | cmp - last.raw
+            test "$(cksum < first.raw)" != "$(cksum < last.raw)"
+            test $(ls nas/series | wc -l) = 1; test $(du -sm nas | cut -f1) -lt 36
             """);
     }
 

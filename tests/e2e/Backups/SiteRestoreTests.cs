@@ -8,6 +8,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Backups.Stores;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Unit.Config;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Backups;
@@ -85,6 +86,27 @@ public sealed partial class SiteRestoreTests
 
         b.Run($"fastblock auth rm prom; fastblock subsystem deny web {Host}");
         Assert.Equal(0, b.Try(Restore(a, "--json")).Json().GetProperty("steps").GetArrayLength());
+    }
+
+    [Needs("python3")]
+    public void A_site_switches_to_its_mirror_and_back_and_is_then_restored() => Shell.Run("env",
+        $"FASTBLOCK_BINARY={Binary.Path}", "bash", RepositoryFiles.PathOf("tests", "e2e", "Backups", "whole-site.sh"),
+        "12").Ok();
+
+    [Fact]
+    public void A_restore_that_meets_damage_ends_the_protection()
+    {
+        using BackupRig a = new();
+        a.Run("""
+            fastblock repo add nas $PWD/nas --out nas.repo
+            for x in x y; do
+                head -c 1M /dev/urandom | fastblock image import - vol/$x; fastblock backup now vol/$x
+            done
+            for pack in nas/series/*/pack-*; do printf rot | dd of=$pack bs=1 seek=99 conv=notrunc; done
+            """);
+        a.Try("fastblock backup restore vol/x vol/back").Refused(1, "a worker will verify");
+        a.Try("fastblock image export vol/y@latest y.raw --repo nas").Refused(1, "a worker will verify");
+        Shell.Until("the findings", () => a.Try("fastblock backup status | grep -c damage:").Output == "2\n");
     }
 
     [Fact]

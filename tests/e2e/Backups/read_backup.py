@@ -118,10 +118,11 @@ class Repository:
         return Message(plain)
 
     def blob(self, folder: str, layer: Message, blob: Message) -> bytes:
-        path = path_of(folder, "pack", layer.each(1)[blob.number(1)].one(1))
+        use = layer.each(1)[blob.number(1)]
+        path = path_of(folder, "pack", use.one(1))
         with open(self.top / path, "rb") as pack:
             pack.seek(blob.number(2))
-            plain = self.expand(path, blob.number(2), pack.read(blob.number(3)))
+            plain = self.expand(use.raw(3).decode() or path, blob.number(2), pack.read(blob.number(3)))
         require(hashlib.sha256(plain).digest() == blob.raw(4), path)
         return plain
 
@@ -136,17 +137,19 @@ class Repository:
                     name = b"%s/%s@%s" % (image.raw(2), image.raw(3), entry.raw(2))
                     yield name.decode() + (" hidden" if entry.number(7) else ""), folder, image
 
-    def blocks(self, folder: str, stack: Message) -> Iterator[tuple[int, bytes]]:
-        """Yields offset and contents of the blocks of a zone that are not zeros."""
+    def blocks(self, folder: str, stack: Message) -> Iterator[tuple[int, int, bytes]]:
+        """Yields offset, origin and contents of the blocks of a zone that are not zeros."""
         covered: set[int] = set()
         for layer in reversed(stack.each(2)):
             index, end = Message(self.blob(folder, layer, layer.one(2))), 0
+            origins = {block: n for n, runs in enumerate(index.each(3), 1) for block in blocks_of(runs.raw(1), 0)}
             for frame in index.each(1):
                 blocks, data = list(blocks_of(frame.raw(2), end)), self.blob(folder, layer, frame.one(1))
                 require(len(data) == len(blocks) * BLOCK, "the length of a frame")
                 for i, block in enumerate(blocks):
                     if block not in covered:
-                        yield stack.number(1) * ZONE + block * BLOCK, data[i * BLOCK:(i + 1) * BLOCK]
+                        offset = stack.number(1) * ZONE + block * BLOCK
+                        yield offset, origins.get(block, 0), data[i * BLOCK:(i + 1) * BLOCK]
                 covered.update(blocks)
                 end = blocks[-1] + 1
             covered.update(blocks_of(index.raw(2), 0))
@@ -176,13 +179,17 @@ def restore(repo: Repository, backup: str, target: str, passphrase_file: str = "
     folder, image = found[0]
     require(image.number(6) == (1 if passphrase_file else 0), "encrypted images need a passphrase, and only they")
     key = data_key(image, Path(passphrase_file).read_bytes().removesuffix(b"\n")) if passphrase_file else b""
+    keys = [key]
+    for ancestor in image.each(18):
+        box, wrapping = ancestor.raw(2), hmac.digest(keys[-1], b"fastblock parent key", "sha256")
+        keys.append(AESGCM(wrapping).decrypt(box[:12], box[12:], None) if box else b"")
     with open(target, "xb") as out:
         for table in image.each(10):
             for stack in repo.document(path_of(folder, "table", table.one(2))).each(1):
                 require(stack.number(1) // 256 == table.number(1), "the number of a zone")
-                for offset, block in repo.blocks(folder, stack):
+                for offset, origin, block in repo.blocks(folder, stack):
                     out.seek(offset)
-                    out.writelines(decrypt(key, offset, block) if key else [block])
+                    out.writelines(decrypt(keys[origin], offset, block) if keys[origin] else [block])
         out.truncate(image.number(4))
 
 

@@ -73,6 +73,18 @@ public sealed class S3AnswerTests : IDisposable
         _ = StoreRig.Fails(Enum.Parse<StoreFault>(fault), words, () => rig.Put("a"));
     }
 
+    [Theory]
+    [InlineData(200, "<CopyObjectResult><ETag>1</ETag></CopyObjectResult>", true)]
+    [InlineData(200, "", false)]
+    [InlineData(501, "<Error><Code>NotImplemented</Code></Error>", false)]
+    [InlineData(403, "<Error><Code>AccessDenied</Code></Error>", false)]
+    public void A_copy_counts_only_with_its_result(int status, string text, bool isCopied)
+    {
+        StoreRig rig = Script(Answer(200, "  <Error><Code>InternalError</Code></Error>"), Answer(status, text));
+        Assert.Equal(isCopied, rig.Wait(rig.Store.TryCopyAsync("a", "b")));
+        Assert.Equal(2, _requests.Count);
+    }
+
     [Fact]
     public void A_denied_file_counts_as_missing_only_if_a_listing_lacks_it()
     {

@@ -17,6 +17,7 @@ internal static class StoreContract
         rig.Put("repository", new byte[1]);
         CheckReads(rig);
         CheckListings(rig);
+        CheckCopies(rig);
         rig.Delete("series/a/1.pack");
         rig.Delete("series/a/1.pack");
         rig.Delete("series/none/1.pack");
@@ -51,6 +52,18 @@ internal static class StoreContract
         Assert.Empty(rig.Get("series/a/empty")!);
         Assert.Null(rig.Get("series/a/none", 5, 0));
         Assert.Null(rig.Get("series/none/none"));
+    }
+
+    private static void CheckCopies(StoreRig rig)
+    {
+        const string Original = "series/c/3.pack", Copy = "series/d/4.pack";
+        byte[] data = StoreRig.Noise(70_000);
+        rig.Put(Original, data);
+        Assert.True(rig.Wait(rig.Store.TryCopyAsync(Original, Copy)));
+        rig.Delete(Original);
+        Assert.Equal(data, rig.Get(Copy));
+        Assert.False(rig.Wait(rig.Store.TryCopyAsync(Original, "series/d/5.pack")));
+        rig.Delete(Copy);
     }
 
     private static void CheckListings(StoreRig rig)
