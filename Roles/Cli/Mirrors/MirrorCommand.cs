@@ -111,7 +111,7 @@ internal static class MirrorCommand
             "fastblock mirror promote --all")
             { force, Repo, SiteRestore.Yes, SiteRestore.Partial, CommonOptions.ImageKey, CopyOptions.NoProgress },
             mirror => MirrorSwitch.PromoteAsync(mirror, mirror.Parsed.GetValue(force)),
-            (pool, _, body) => pool.PromoteAsync(body));
+            (pool, parsed, body) => pool.PromoteAsync(body, parsed.GetValue(force)));
     }
 
     private static ManualCommand CreateRejoin() => OfVolume(

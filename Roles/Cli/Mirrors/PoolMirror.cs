@@ -85,11 +85,15 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
         Finish();
     }
 
-    public async ReactorTask PromoteAsync(Func<MirrorRun, ReactorTask> body)
+    public async ReactorTask PromoteAsync(Func<MirrorRun, ReactorTask> body, bool force)
     {
         List<SeriesStatus> volumes = await ListAsync(MirrorList.IsMirrored);
         (SiteHandover? handover, string? trouble) = (null, null);
-        if (pool is null) { (handover, trouble) = await PrepareHandoverAsync(volumes); }
+        if (pool is null)
+        {
+            SitePlan.RequireTerminal(run.Parsed);
+            (handover, trouble) = await new FormerPrimary(run, volumes).ReadAsync(await ReposAsync(), force);
+        }
         if (handover is not null) { await handover.AddPlansOfPoolsAsync(); }
         else
         {
@@ -133,38 +137,6 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
         IEnumerable<string> used = volumes.SelectMany(one => one.Record.Base?.Images ?? [])
             .Select(image => Map.FullName(new ImageId(image)).Split('/')[0]);
         return new(pool is null ? used.Concat(volumes.Select(PoolOf)) : [pool], StringComparer.Ordinal);
-    }
-
-    /// <summary>Reads the description of the one site that this cluster follows. The end of a promotion ends that, so
-    /// a later run brings back no right that was taken away since.</summary>
-    /// <returns>The handover, or why there is none although there should be. A promotion needs no repository.</returns>
-    private async ReactorTask<(SiteHandover?, string?)> PrepareHandoverAsync(List<SeriesStatus> volumes)
-    {
-        SitePlan.RequireTerminal(run.Parsed);
-        ulong own = SeriesFolder.SiteOf(Map.Cluster!.Uuid);
-        List<(string Repo, ulong Site)> sources = [];
-        foreach (RepoRecord repo in await ReposAsync())
-        {
-            sources.AddRange(repo.Followed.Select(one =>
-                (repo.Name, UuidBytes.TryRead(one.Cluster, out Guid uuid) ? SeriesFolder.SiteOf(uuid) : own)));
-        }
-        sources.AddRange(volumes.Where(one => one.Record.Role is not SeriesRole.Primary)
-            .Select(one => (one.Repo, SeriesFolder.Parse(one.Record.Folder)?.Site ?? own)));
-        sources = [.. sources.Where(one => one.Site != own).DistinctBy(one => one.Site)];
-        if (sources.Count > 1)
-        {
-            throw new OperatorException(ExitCode.Usage, "this cluster mirrors several sites: promote pool by pool");
-        }
-        if (sources is not [(string name, ulong site)]) { return (null, null); }
-        string why = "the other site has left no description";
-        try
-        {
-            SiteView? other = await WithRepoAsync(name, repo => SiteFiles.ReadAsync(repo, site));
-            if (other is not null) { return (new SiteHandover(run, other), null); }
-        }
-        catch (OperatorException error) { why = error.Message; }
-        return (null, run.Parsed.GetValue(SiteRestore.Partial) ? null : "the volumes are promoted, but lack their "
-            + $"settings: {why}; repeat the command, or go on without them with --partial");
     }
 
     private async ReactorTask<List<RepoRecord>> ReposAsync()

@@ -18,7 +18,7 @@ namespace Fastblock.Roles.Cli.Mirrors;
 /// images by their members, so a stranger of the same name gets nothing.</summary>
 internal sealed class SiteHandover(CopyRun run, SiteView site)
 {
-    private const string Promoted = "the volumes are promoted, but lack their settings";
+    public const string Promoted = "the volumes are promoted, but lack their settings";
 
     private readonly SiteTargets _targets = new(run, site, pools: null) { IsMirror = true };
 

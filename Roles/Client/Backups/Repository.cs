@@ -1,6 +1,5 @@
 using System;
 using System.Buffers;
-using System.Linq;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups.Format;

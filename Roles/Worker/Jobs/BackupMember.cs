@@ -6,7 +6,6 @@ using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Worker.Jobs;
 

@@ -39,7 +39,7 @@ public sealed class RepositoryFixtureTests
             first=$(old backup now vol/x | grep -om1 '@[0-9]*-[0-9.]*')
             old vstart stop --dir ../old; start fastblock
 
-            fastblock bench rw vol/x --rw randwrite --time 0.001 --depth 1; fastblock image export vol/x last.raw
+            fastblock bench rw vol/x --fill --range 512K --time 0.1; fastblock image export vol/x last.raw
             for _ in $(seq 200); do
                 fastblock image export vol/x@latest - --repo nas.repo | cmp -s - last.raw && break || sleep 1
             done

@@ -18,9 +18,10 @@ at() { export FASTBLOCK_CONFIG=$top/$1/fastblock.toml; }
 step() { echo "$SECONDS s: $*" >&2; }
 
 start() {
-    FASTBLOCK_CONFIG='' fastblock vstart --dir "$1" --osds 1 --pgs 4 --size 4G --nbd-port 0 --no-bench --detach
+    unset FASTBLOCK_CONFIG
+    fastblock vstart --dir "$1" --osds 1 --pgs 4 --size 4G --nbd-port 0 --no-bench --detach 2>&1
     at "$1"
-    kill "$(cut -d' ' -f1 "$1/nbd.pid")"
+    kill "$(cut -d' ' -f1 "$1/pids/nbd.pid")"
     await fastblock image rm vol/demo
 }
 
@@ -32,7 +33,7 @@ await() {
     done
 }
 
-write() { fastblock bench rw "$1" --rw randwrite --time 0.02 --image-key keys; }
+write() { fastblock bench rw "$1" --qd 4 --fill --range 256K --time 0.1 --image-key keys; }
 
 build() {
     local i pool name
@@ -51,7 +52,7 @@ build() {
         if ((i / 3 % 4 == 0)); then
             fastblock snap create "$name@gold"
         else
-            fastblock bench rw "$name" --rw randwrite --time 0.001 --depth 1 --image-key keys
+            write "$name"
         fi
     done
     fastblock group create vol/db vol/v0 vol/v3
@@ -68,26 +69,24 @@ build() {
     for pool in "${pools[@]}"; do fastblock backup plan add "$pool" --every 20s --keep last=3; done
 }
 
-names() { fastblock image ls --json | sed -n 's/^ *"\(pool\|name\)": "\(.*\)",$/\2/p' | paste -d/ - - | sort; }
-
 # Ids, dates and the use of space belong to one cluster. Snapshots are in no backup, so clones lose their parents.
 listings() {
-    local list name
+    local list i
     for list in 'pool ls' 'image ls' 'group ls' 'snap schedule ls' 'backup plan ls' 'pool limit fast' \
         'image limit vol/v0' 'image label acme/v2' 'subsystem ls web'; do
         # shellcheck disable=SC2086
         fastblock $list --json | python3 -c '
 import json, sys
-OWN = {"id", "image_id", "nqn", "uuid", "created_ms", "late", "late_series", "snapshots", "parent"}
+OWN = {"id", "image_id", "nqn", "uuid", "created_ms", "owner_generation", "late", "late_series", "snapshots", "parent"}
 def plain(value):
     if isinstance(value, list):
         return sorted(map(plain, value), key=json.dumps)
     return {k: plain(v) for k, v in value.items() if k not in OWN} if isinstance(value, dict) else value
 print(json.dumps(plain(json.load(sys.stdin)), indent=1))'
     done
-    fastblock auth ls | grep '^guest\|^tenant' | sed 's/  */ /g; s/ [^ ]* ago.*//; s/ never.*//'
-    for name in $(names); do
-        echo "$name $(fastblock image export "$name" - --image-key keys --plain | sha256sum)"
+    fastblock auth ls | grep '^guest\|^tenant' | sed -E 's/ +/ /g; s/( [0-9a-f]{8}) .*/\1/'
+    for ((i = 0; i < volumes; i++)); do
+        fastblock image export "${pools[i % 3]}/v$i" - --image-key keys --plain | sha256sum
     done
 }
 
@@ -101,7 +100,7 @@ check() {
         # shellcheck disable=SC2046
         fastblock auth refresh "$1-$key.key" --key none $(sed -n 's/.*auth refresh FILE\([^"]*\).*/\1/p' "$1.said")
     done
-    fastblock bench rw vol/v6 --rw read --time 0.01 --key "$1-guest.key" --image-key keys
+    fastblock bench rw vol/v6 --rw read --time 0.1 --key "$1-guest.key" --image-key keys
     fastblock image export acme/v2 - --key "$1-tenant.key" | sha256sum
     ! fastblock image info acme/v2 --key "$1-guest.key" 2> /dev/null
 }

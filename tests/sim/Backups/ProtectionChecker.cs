@@ -4,7 +4,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Tests.Sim.Harness;
-using Fastblock.Tests.Sim.World;
 
 namespace Fastblock.Tests.Sim.Backups;
 

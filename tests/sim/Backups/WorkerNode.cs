@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Rpc;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Worker.Jobs;
 using Fastblock.Tests.Sim.Harness;
