@@ -99,11 +99,13 @@ internal sealed class BackupReading(ChosenBackup backup, FastblockConfig config,
         {
             _ = ClusterSession.Run(parsed, async session =>
             {
-                if (await DamageReport.SendAsync(session, backup.Head.Folder) is { } line) { log.Warn(line); }
+                if (await DamageReport.SendAsync(session, backup.Head.Folder) is { } line) { Tell(line); }
                 return ExitCode.Ok;
             });
         }
-        catch (OperatorException error) { log.Warn($"no worker was told about the damage: {error.Message}"); }
+        catch (OperatorException error) { Tell($"no worker was told about the damage: {error.Message}"); }
+
+        static void Tell(string line) => Console.Error.WriteLine($"fastblock: {line}");
     }
 
     /// <returns>Null if the image is not encrypted.</returns>
