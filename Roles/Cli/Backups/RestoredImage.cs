@@ -32,6 +32,9 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
     private TargetImage? _target;
     private long _downloadedBytes;
 
+    /// <summary>The last stage of an encrypted clone that this run has owned; null = none.</summary>
+    private ImageId? _ancestor;
+
     public SavedImage Saved => saved;
 
     public ImageSpec Spec => spec;
@@ -93,7 +96,18 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
     /// then on.</summary>
     public async ReactorTask CreateAsync()
     {
-        if (Left is null || IsLeftOwn) { _ = await MakeWithAncestorsAsync(saved.Record); }
+        if (Left is not null && !IsLeftOwn) { return; }
+        try { _ = await MakeWithAncestorsAsync(saved.Record); }
+        catch (OperatorException error) when (error.Code is not (ExitCode.Timeout or ExitCode.NoConnection))
+        {
+            // The settings of the clone must not go to its ancestor.
+            await CloseAsync();
+            if (_ancestor is { } id)
+            {
+                _ = await run.Images.RemoveAsync(new() { Pool = spec.Pool, Name = spec.Image, Id = id.Value });
+            }
+            throw;
+        }
     }
 
     public ReactorTask CloseAsync() => _target is null ? ReactorTask.Completed : run.CloseAsync(_target.Image);
@@ -148,6 +162,7 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
         for (; stage > 0; stage--)
         {
             if (_target is null) { await OwnAsync(id); }
+            _ancestor = id;
             await FillAsync(new WorkMeter(run.Reactor) { BytesPerSecond = CopyOptions.RateOf(run.Parsed) }, stage);
             await run.RequireNoRecoveryAsync();
             await CloseAsync();

@@ -65,6 +65,10 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
                 continue;
             }
             if (present is null) { AddCreation(old, name); }
+            else if (targets.IsMirror && !HasSameHosts(old, present))
+            {
+                plan.Notes.Add($"subsystem {name} lets in other hosts here than at the other site");
+            }
             if (!IsRepeated) { AddSecuredHosts(old, name, present); }
             foreach (NamespaceRecord volume in old.Namespaces)
             {
@@ -84,12 +88,15 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
             AuthRecord? same = described[client.Name]
                 .FirstOrDefault(one => client.Keys.All(key => one.Keys.Any(other => other.PublicKey == key)));
             List<AuthGrantName?> known = [.. same?.Grants.Select(NameOf) ?? []];
-            if (!client.Grants.Any(grant => Reaches(grant) && !known.Contains(grant))) { continue; }
+            bool isOfHost = (client.May & (ulong)(AuthRight.Host | AuthRight.Work)) != 0;
+            bool isAdminOnlyHere = (client.May & ~(same?.May ?? 0) & (ulong)AuthRight.Admin) != 0;
+            bool hasMore = isAdminOnlyHere || client.Grants.Any(grant => Reaches(grant) && !known.Contains(grant));
+            if (!hasMore || isOfHost) { continue; }
             plan.Notes.Add($"client {client.Name} keeps a key or a right to these volumes that the other site lacks");
         }
 
-        bool Reaches(AuthGrantName grant) =>
-            grant.Image.Length == 0 ? pools.Contains(grant.Pool) : open.Contains(new(grant.Pool, grant.Image));
+        bool Reaches(AuthGrantName grant) => grant.Image.Length > 0 ? open.Contains(new(grant.Pool, grant.Image))
+            : grant.Pool == "*" || pools.Contains(grant.Pool);
     }
 
     /// <param name="strangers">For each pool that has any, an image that this run does not restore.</param>
@@ -101,6 +108,10 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         if (present is not null)
         {
             AddRights(client, present, grants.FindAll(one => one.Image.Length > 0 && !present.Grants.Contains(one)));
+            if (targets.IsMirror && grants.Exists(one => one.Image.Length == 0 && !present.Grants.Contains(one)))
+            {
+                plan.Notes.Add($"client {client.Name} exists here, and gets no further right to a whole pool");
+            }
         }
         else if (strangers.Find(image => grants.Exists(one => Covers(one, image))) is { } stranger)
         {
@@ -170,6 +181,14 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
         name.Pool = pool.Name;
         if (grant.Image == 0) { return name; }
         return targets.Open.Contains(grant.Image) ? new(name) { Image = Site.Images[grant.Image].Name } : null;
+    }
+
+    private static bool HasSameHosts(SubsystemRecord described, SubsystemInfo present)
+    {
+        SubsystemRecord own = SubsystemRecord.Parser.ParseFrom(present.ToBytes());
+        return own.AnyHost == described.AnyHost && HostsOf(own).SetEquals(HostsOf(described));
+
+        static HashSet<string> HostsOf(SubsystemRecord one) => [.. one.Hosts, .. one.Secured.Select(host => host.Host)];
     }
 
     private void AddCreation(SubsystemRecord old, string name) => plan.Ask("subsystems", name, () => new()

@@ -177,8 +177,7 @@ internal sealed class SiteRestore(CopyRun run, Repository repo, SiteView site, (
         // Groups, subsystems and rights would stay with the ancestor.
         if (_open.Select(ImageOf).FirstOrDefault(one => one.IsLeftOwn && one.Stage > 0) is { } clone)
         {
-            throw new OperatorException(ExitCode.Failed, $"the encrypted clone '{clone.Spec}' lacks inherited data: "
-                + "mend what the line above names, or give --skip-damaged");
+            throw new OperatorException(ExitCode.Failed, $"the encrypted clone '{clone.Spec}' lacks inherited data");
         }
         RestoredImage? taken = _open.Select(ImageOf).FirstOrDefault(one => one.Left is not null && !one.IsLeftOwn);
         if (taken is null) { return; }

@@ -132,6 +132,7 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
     private void AddPlan(RepoRecord repo, PlanRecord old)
     {
         if (targets.NameOf(old.Pool, old.Image, old.Group) is not { } name) { return; }
+        if (!targets.Covers(name.Split('/')[0])) { return; }
         plan.Add("backup plans", $"{name} to {repo.Name}", async () =>
         {
             PlanRecord made = new() { Repo = await IdOfAsync(repo), Rules = old.Rules };

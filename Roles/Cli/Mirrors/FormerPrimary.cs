@@ -20,12 +20,14 @@ namespace Fastblock.Roles.Cli.Mirrors;
 /// <param name="volumes">The mirrored ones.</param>
 internal sealed class FormerPrimary(CopyRun run, List<SeriesStatus> volumes)
 {
-    private readonly List<SeriesStatus> _standbys = volumes.FindAll(one => one.Record.Role is not SeriesRole.Primary);
-
     /// <returns>The handover, or why there is none although there should be. A promotion needs no repository.</returns>
     public async ReactorTask<(SiteHandover?, string?)> ReadAsync(List<RepoRecord> repos, bool force)
     {
-        if (FindSource(repos) is not (string name, ulong site)) { return (null, null); }
+        if (FindSource(repos) is not (string name, ulong site))
+        {
+            Notice.Tell("no settings are taken over, since this cluster follows no pool of another site");
+            return (null, null);
+        }
         try
         {
             RepoAccess access = await RepoSession.AccessAsync(run.Step(), name);
@@ -34,19 +36,16 @@ internal sealed class FormerPrimary(CopyRun run, List<SeriesStatus> volumes)
         }
         catch (OperatorException error)
         {
-            return (null, run.Parsed.GetValue(SiteRestore.Partial) ? null
-                : $"{SiteHandover.Promoted}: {error.Message}; repeat the command, or go on with --partial");
+            return (null, $"{SiteHandover.Promoted}: {error.Message}; repeat the command, or do without them by "
+                + "'fastblock mirror rm --all'");
         }
     }
 
-    private (string Repo, ulong Site)? FindSource(List<RepoRecord> repos)
+    private static (string Repo, ulong Site)? FindSource(List<RepoRecord> repos)
     {
-        ulong own = SeriesFolder.SiteOf(run.Calls.Mon.Map.Cluster!.Uuid);
-        IEnumerable<(string Repo, ulong Site)> ofPools = repos.SelectMany(repo => repo.Followed, (repo, pool) =>
-            (repo.Name, UuidBytes.TryRead(pool.Cluster, out Guid uuid) ? SeriesFolder.SiteOf(uuid) : own));
-        IEnumerable<(string Repo, ulong Site)> ofVolumes =
-            _standbys.Select(one => (one.Repo, SeriesFolder.Parse(one.Record.Folder)?.Site ?? own));
-        return ofPools.Concat(ofVolumes).Where(one => one.Site != own).DistinctBy(one => one.Site).ToList() switch
+        IEnumerable<(string Repo, ulong Site)> all = repos.SelectMany(repo => repo.Followed, (repo, pool) =>
+            (repo.Name, UuidBytes.TryRead(pool.Cluster, out Guid uuid) ? SeriesFolder.SiteOf(uuid) : 0));
+        return all.DistinctBy(one => one.Site).ToList() switch
         {
             [] => null,
             [var only] => only,
@@ -58,14 +57,17 @@ internal sealed class FormerPrimary(CopyRun run, List<SeriesStatus> volumes)
     /// was revoked just before.</summary>
     private async ReactorTask<SiteView> AwaitAsync(Repository repo, ulong site, bool force)
     {
-        HashSet<ulong> lineages = [.. _standbys.Select(one => one.Record.Lineage)];
+        // An earlier run may have promoted some.
+        HashSet<ulong> lineages = [.. volumes.Select(one => one.Record)
+            .Where(one => one.Role is not SeriesRole.Primary || one.Mirror?.Inherited.Length > 0)
+            .Select(one => one.Lineage)];
         long deadline = run.Reactor.NowNanos + run.Calls.TimeoutNanos;
         while (true)
         {
             SiteView other = await SiteFiles.ReadAsync(repo, site)
                 ?? throw new OperatorException(ExitCode.NotFound, "the other site has left no description");
-            bool isOld = other.SeriesIn(repo)
-                .Exists(one => one.Role is SeriesRole.Primary && lineages.Contains(one.Lineage));
+            bool isOld = other.SeriesIn(repo).Exists(one =>
+                one.Role is SeriesRole.Primary && lineages.Contains(one.Lineage) && other.ImagesOf(one).Count > 0);
             if (force || !isOld) { return other; }
             if (run.Reactor.NowNanos >= deadline)
             {

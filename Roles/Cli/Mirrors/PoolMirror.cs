@@ -94,10 +94,14 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
             SitePlan.RequireTerminal(run.Parsed);
             (handover, trouble) = await new FormerPrimary(run, volumes).ReadAsync(await ReposAsync(), force);
         }
-        if (handover is not null) { await handover.AddPlansOfPoolsAsync(); }
-        else
+        foreach (SeriesStatus removed in volumes.FindAll(one => handover?.IsRemoved(one.Record) is true))
         {
-            foreach (string one in PoolsOf(volumes)) { await AdoptPlansAsync(one, volumes); }
+            Notice.Tell($"'{removed.Name}' stays a standby, since the other site has removed it");
+            _ = volumes.Remove(removed);
+        }
+        foreach (string one in PoolsOf(volumes))
+        {
+            await (handover is null ? AdoptPlansAsync(one, volumes) : handover.AddPlansOfAsync(one));
         }
         await ForEachAsync(volumes, body);
         // Until all are promoted, the other site may go on as the primary, and make new volumes.
@@ -106,6 +110,10 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
             if (trouble is not null) { throw new OperatorException(ExitCode.Failed, trouble); }
             if (handover is not null) { await handover.AddSettingsAsync(); }
             _ = await UnfollowAsync();
+        }
+        else if (pool is null)
+        {
+            Notice.Tell("the settings wait until each volume is promoted or removed: repeat the command");
         }
         bool hasClients = handover is { HasClients: true } && _failures.Count == 0;
         Finish(keyCommand: hasClients ? AuthRefreshCommand.MoveLineOf(Map.Cluster!) : null);

@@ -7,6 +7,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Backups;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Client.Backups;
+using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Sites;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -37,12 +38,19 @@ internal sealed class SiteHandover(CopyRun run, SiteView site)
         throw new OperatorException(ExitCode.WrongState, "no mirror was added, since a pool is missing: see above");
     }
 
+    /// <summary>True for a standby whose volume the other site has removed. No demotion hands that over.</summary>
+    public bool IsRemoved(SeriesRecord standby) =>
+        standby.Role is SeriesRole.Standby && SeriesFolder.Parse(standby.Folder)?.Site == site.Site
+        && !site.Description.Series.Any(one => one.Lineage == standby.Lineage && site.ImagesOf(one).Count > 0);
+
     /// <summary>Comes before the promotion, which would otherwise give each volume a plan of its own.</summary>
-    public async ReactorTask AddPlansOfPoolsAsync()
+    /// <param name="pool">Has standbys.</param>
+    public async ReactorTask AddPlansOfAsync(string pool)
     {
-        await _targets.RefreshAsync();
+        SiteTargets targets = new(run, site, (pool, pool)) { IsMirror = true };
+        await targets.RefreshAsync();
         SitePlan plan = new(run);
-        new SiteSettings(run, _targets, plan)
+        new SiteSettings(run, targets, plan)
             .AddPlans(await BackupQueries.SetupAsync(run.Step()), added: null, (image, group) => image + group == 0);
         await plan.RunAsync(); // what fails here is tried again with the other settings
     }
@@ -84,7 +92,8 @@ internal sealed class SiteHandover(CopyRun run, SiteView site)
         settings.AddPlans(await BackupQueries.SetupAsync(run.Step()), added: null, WillExist);
         SiteAccess access = new(run, _targets, plan);
         access.AddSubsystems();
-        await access.AddClientsAsync([.. images.Select(one => ImageSpec.Parse(_targets.Map.FullName(one.Own.Id)))]);
+        IEnumerable<ImageId> known = images.Select(one => one.Own.Id).Concat(await RemovedImagesAsync());
+        await access.AddClientsAsync([.. known.Select(id => ImageSpec.Parse(_targets.Map.FullName(id)))]);
 
         bool WillExist(ulong image, ulong group) =>
             group != 0 ? groups.Contains(group) : image == 0 || _targets.Open.Contains(image);
@@ -112,6 +121,14 @@ internal sealed class SiteHandover(CopyRun run, SiteView site)
         }
         return found;
     }
+
+    /// <summary>Lists the standbys of removed volumes. They are no strangers to the other site's clients.</summary>
+    private async ReactorTask<List<ImageId>> RemovedImagesAsync() =>
+    [
+        .. (await BackupQueries.SeriesAsync(run.Step(), new())).Select(one => one.Record).Where(IsRemoved)
+            .SelectMany(one => one.Members).Select(member => new ImageId(member.Image))
+            .Where(id => _targets.Map.TryGetImage(id, out ImageInfo? image) && image.IsNamed),
+    ];
 
     /// <summary>The following steps go by names.</summary>
     private async ReactorTask RequireNamesAsync(List<(SiteImage Described, ImageInfo Own)> images)

@@ -104,7 +104,7 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
                         zeros.Add(run);
                         continue;
                     }
-                    RequireInherited(view, port, run);
+                    await RequireInheritedAsync(view, port, run, one.Plain[place..]);
                     foreach (BlockRun own in view.Origins[Origin].RunsIn(run))
                     {
                         await port.BeginWriteAsync(own, one.Plain[(place + own.OffsetBytes - run.OffsetBytes)..]);
@@ -114,17 +114,30 @@ internal sealed class BackupApplier(SavedImage backup, ImagePort target, WorkMet
         }
     }
 
-    /// <summary>Ancestors never change, so a block that comes from the same one is the same. No other way leads to it
-    /// without a key.</summary>
-    private void RequireInherited(ZoneView view, ZonePort port, BlockRun run)
+    /// <summary>Requires the inherited blocks of a run to be there. No write could mend them without a key.</summary>
+    private async ReactorTask RequireInheritedAsync(ZoneView view, ZonePort port, BlockRun run,
+        ReadOnlyMemory<byte> expected)
     {
         for (int older = 1; Origin + older < view.Origins.Count; older++)
         {
             BlockSet? inherited = port.Origins.ElementAtOrDefault(older);
-            if (view.Origins[Origin + older].RunsIn(run).All(part => inherited?.HasAll(part) is true)) { continue; }
-            throw new OperatorException(ExitCode.Failed, $"the encrypted clone '{target.Image.Name}' no longer "
-                + "inherits all that its backup does: remove it, or its mirror, and begin anew");
+            foreach (BlockRun part in view.Origins[Origin + older].RunsIn(run))
+            {
+                ReadOnlyMemory<byte> data = expected[(part.OffsetBytes - run.OffsetBytes)..];
+                if (inherited?.HasAll(part) is true && await HasAsync(port, part, data)) { continue; }
+                throw new OperatorException(ExitCode.Failed, $"the encrypted clone '{target.Image.Name}' no longer "
+                    + "inherits all that its backup does: remove it, or its mirror, and begin anew");
+            }
         }
+    }
+
+    private static async ReactorTask<bool> HasAsync(ZonePort port, BlockRun run, ReadOnlyMemory<byte> expected)
+    {
+        byte[] local = ArrayPool<byte>.Shared.Rent(run.Bytes);
+        await port.ReadAsync([run], local);
+        bool isEqual = expected.Span.StartsWith(local.AsSpan(0, port.Zone.RangeOf(run).Bytes));
+        ArrayPool<byte>.Shared.Return(local);
+        return isEqual;
     }
 
     /// <summary>Finds the needed frames whose data the target lacks. No frame has a block of zeros, so one that touches

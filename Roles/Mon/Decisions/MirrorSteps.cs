@@ -67,6 +67,7 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
         }
         if (series.Role is not SeriesRole.Standby || done.Snapshot == 0) { return null; }
         KeepDropped(series, changes);
+        foreach (ulong image in series.Base.Images.Intersect(done.Flat)) { Flatten(image, changes); }
         if (done.Group.Length > 0 && series.Image == 0) { return PutGroup(series, done.Group, changes); }
         if (series is not { Group: 0, Base.Images: [ulong only] }) { return Invalid("these standbys need a group"); }
         series.Image = only;
@@ -88,6 +89,18 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
             }
             // One that was never complete has no such snapshot, but counts as dropped from now on.
             else if (member.LastSnapshot == 0) { member.LastSnapshot = series.Base.Id; }
+        }
+    }
+
+    /// <summary>Ends the link to ancestors whose keys the primary has dropped. After a refusal, the next cycle asks
+    /// again.</summary>
+    private void Flatten(ulong image, MonChanges changes)
+    {
+        // A recovery since the new snapshot may have lost writes.
+        ulong began = changes.NewestImage(image)?.Snapshots.Taken ?? 0;
+        if (new CloneCommands(facts).Flatten(new() { Image = image, Began = began }).Changes is { } flat)
+        {
+            changes.Add(flat);
         }
     }
 

@@ -133,6 +133,7 @@ internal sealed class MirrorJob(Job job, Repository repo)
                 Applied = since is { UnsafeBase: false } ? SavedImage.Of(repo, folder, old, member.Member) : null,
                 Changes = since is null || isUntouched ? null : target.ChangesSince(since),
             });
+            if (member.Ancestors.Count == 0 && await InheritsNothingAsync(target)) { done.Flat.Add(images[^1]); }
         }
         job.Context.Counters.DownloadedBytes += _state.UploadedBytes;
         done.Snapshot = await job.TakeSnapshotsAsync(images);
@@ -147,6 +148,10 @@ internal sealed class MirrorJob(Job job, Repository repo)
         (_state.Manifest, _state.Backup) = ($"{folder}/{CatalogEntries.FileOf(entry)}", entry.Name);
         (_state.ProtectedMs, _state.Facts) = (entry.TakenMs, VersionOf(images));
     }
+
+    /// <summary>True for an encrypted clone that has all its blocks itself.</summary>
+    private static async ReactorTask<bool> InheritsNothingAsync(CopyImage standby) => standby.Port.Ancestors.Count > 0
+        && (await new ImageSource(standby.Port, BlockRuns.Inherited(standby.Port)).NextAsync(0)).Length == 0;
 
     private async ReactorTask RunAsync(BackupApplier applier)
     {

@@ -52,7 +52,10 @@ internal sealed class NewFiles(Repository repo, SeriesFolder folder, ulong turn,
     {
         RepoFileName name = NewName(RepoFileKind.Pack);
         _unpublished.Add(name);
-        bool isCopied = await repo.Store.TryCopyAsync(path, folder.PathOf(name));
+        bool isCopied = false;
+        // Copies may fail for good where uploads work. A real outage fails the upload, too.
+        try { isCopied = await repo.Store.TryCopyAsync(path, folder.PathOf(name)); }
+        catch (StoreException error) when (error.Fault is not StoreFault.Full) { }
         listing.Add(name, isCopied ? bytes : 0, repo.Reactor.Clock.WallMillis);
         return isCopied ? name : null;
     }

@@ -112,6 +112,16 @@ are_followed() {
 
 are_protected() { test "$(fastblock backup status | grep -c ' ok$')" = $((volumes - 1)); }
 
+# Its standby stays. That must stop neither the switch nor the tenant's key.
+remove_a_volume() {
+    at a
+    fastblock image create acme/gone --size 1M
+    at b
+    await fastblock snap ls acme/gone
+    at a
+    fastblock image rm acme/gone
+}
+
 # switch FROM TO
 switch() {
     at "$1"
@@ -124,6 +134,7 @@ switch() {
     step "promoting $2"
     fastblock mirror promote --all --yes > "$2.said"
     step "$2 is the primary"
+    if fastblock mirror rm acme/gone --force 2> /dev/null; then await fastblock image rm acme/gone; fi
     check "$2"
 }
 
@@ -136,6 +147,7 @@ start b
 fastblock repo add nas --from nas.repo
 sleep 6 # the description follows within 5 s
 fastblock mirror add --all --from nas --site b
+remove_a_volume
 switch a b
 switch b a
 

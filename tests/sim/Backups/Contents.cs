@@ -46,7 +46,7 @@ internal sealed class Contents() : SortedDictionary<string, long[]>(StringCompar
     /// <param name="isStored">True if the bytes of an encrypted image are still ciphertext.</param>
     public static long[] Decode(string name, byte[] bytes, bool isStored)
     {
-        if (isStored && name == Secret)
+        if (isStored && name is Secret or Sealed)
         {
             using ImageCipher cipher = new(Key);
             _ = cipher.Decrypt(0, bytes);

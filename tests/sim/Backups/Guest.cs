@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Images;
@@ -135,7 +136,8 @@ internal sealed class Guest(Site site, string name)
             CopyImage image = images[_prng.Below(images.Count)];
             await (_prng.Below(OnlyWrites ? 34 : 40) switch
             {
-                >= 30 and < 34 when name == Contents.Sealed => FillAsync(image),
+                >= 30 and < 34 when IsSealed(image) => FillAsync(image),
+                38 when IsSealed(image) => FlattenAsync(image),
                 >= 34 and < 38 => ResizeAsync(image),
                 38 when name == Group => RegroupAsync(images, image),
                 39 when Rearranges => RenameAsync(image),
@@ -169,6 +171,11 @@ internal sealed class Guest(Site site, string name)
         try { await ChangeAsync(image, sectors, () => Client.WriteAsync(image, first, count, value)); }
         finally { _isWriting = false; }
     }
+
+    private bool IsSealed(CopyImage image) => name == Contents.Sealed && image.Client.Parent is { IsClosed: false };
+
+    private async ReactorTask FlattenAsync(CopyImage image) =>
+        _ = await new ImageAdmin(Client.Calls).FlattenAsync(image, Client.Mon.Map.Epoch, room: null);
 
     /// <summary>Copies an inherited block into the clone, as a flatten does. It changes only its key.</summary>
     private async ReactorTask FillAsync(CopyImage image)

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Client.Admin;
 using Fastblock.Tests.Sim.World;
 using Google.Protobuf;
 using Xunit;
@@ -23,6 +24,10 @@ public sealed class HeirStoryTests
     [Fact]
     public void An_encrypted_clone_needs_its_key_for_a_rollback() =>
         SitesStory.Tell("sealedclone", world => new ForcedClone(world));
+
+    [Fact]
+    public void A_standby_drops_the_keys_of_ancestors_after_its_primary() =>
+        SitesStory.Tell("flatstandby", world => new FlatStandby(world));
 
     private abstract class Story(SimWorld world) : SitesStory(world)
     {
@@ -77,6 +82,22 @@ public sealed class HeirStoryTests
             Assert.Contains(first.Files, IsUploaded);
             Assert.False(FolderOf(Standby.Folder).IsDamaged(first));
             CheckContents();
+        }
+    }
+
+    private sealed class FlatStandby(SimWorld world) : Story(world)
+    {
+        public override void Run()
+        {
+            BuildQuiet(Contents.Sealed);
+            AwaitApplied(BackUp());
+            Assert.NotEmpty(Sides[1].Guest.Images[0].Ancestors);
+            SiteClient client = Guest.Client;
+            client.Do(async () => await new ImageAdmin(client.Calls)
+                .FlattenAsync(await client.OpenAsync(Guest.Name), client.Mon.Map.Epoch, room: null));
+            AwaitApplied(BackUp());
+            AwaitApplied(BackUp());
+            Assert.Empty(Sides[1].Guest.Images[0].Ancestors);
         }
     }
 
