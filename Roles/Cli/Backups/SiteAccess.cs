@@ -89,7 +89,9 @@ internal sealed class SiteAccess(CopyRun run, SiteTargets targets, SitePlan plan
                 .FirstOrDefault(one => client.Keys.All(key => one.Keys.Any(other => other.PublicKey == key)));
             List<AuthGrantName?> known = [.. same?.Grants.Select(NameOf) ?? []];
             bool isOfHost = (client.May & (ulong)(AuthRight.Host | AuthRight.Work)) != 0;
-            bool isAdminOnlyHere = (client.May & ~(same?.May ?? 0) & (ulong)AuthRight.Admin) != 0;
+            // Namesakes with other keys have their note already.
+            ulong may = described[client.Name].FirstOrDefault()?.May ?? 0;
+            bool isAdminOnlyHere = (client.May & ~may & (ulong)AuthRight.Admin) != 0;
             bool hasMore = isAdminOnlyHere || client.Grants.Any(grant => Reaches(grant) && !known.Contains(grant));
             if (!hasMore || isOfHost) { continue; }
             plan.Notes.Add($"client {client.Name} keeps a key or a right to these volumes that the other site lacks");

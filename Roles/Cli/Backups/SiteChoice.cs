@@ -42,7 +42,8 @@ internal static class SiteChoice
             [SiteView only] => only,
             [] => throw new OperatorException(ExitCode.NotFound, $"{repo.Store.Location} describes no "
                 + $"{(except is null || isNamed ? "" : "other ")}cluster with backups"
-                + $"{(pool is null ? "" : $" of a pool '{pool}'")}: 'fastblock backup ls' lists the single volumes"),
+                + $"{(pool is null ? "" : $" of a pool '{pool}'")}: a description follows a change within seconds, "
+                + "and 'fastblock backup ls' lists the single volumes"),
             _ => throw new OperatorException(ExitCode.Usage, "several clusters have backups there. Choose one:"
                 + string.Concat(found.Select(one => $"\n  --cluster {one.Cluster}  {one.Summary}"))),
         };

@@ -13,8 +13,8 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Cli.Backups;
 
-/// <summary>Plans the pools, groups, schedules, plans and mirrors of a restore. It adds what is missing, and changes no
-/// setting that this cluster has.</summary>
+/// <summary>Plans the pools, groups, schedules, plans and mirrors of a restore. It adds what is missing. Only a switch
+/// changes a setting that this cluster has.</summary>
 internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan plan)
 {
     private SiteView Site => targets.Site;
@@ -41,6 +41,14 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
             if (targets is { IsWholeSite: true, IsMirror: false }) { plan.FailSetting(text); }
             else { plan.Notes.Add(text); }
         }
+    }
+
+    /// <summary>Gives a mirrored pool the present quotas and limits of the other site.</summary>
+    public void UpdatePool(PoolRecord pool)
+    {
+        if (!targets.Map.TryGetPool(pool.Name, out PoolInfo? own)) { return; }
+        List<ControlRequest> changes = ChangesOf(pool, pool.Name, own, needed: default);
+        changes.ForEach(change => plan.Ask("settings of pools", pool.Name, () => change));
     }
 
     public void AddLimits()
@@ -188,7 +196,9 @@ internal sealed class SiteSettings(CopyRun run, SiteTargets targets, SitePlan pl
             changes.Add(new() { PoolLimit = new() { Pool = name, Set = { pool.Limits } } });
         }
         bool hasQuota = old is { MaxUsedBytes: > 0 } or { MaxProvisionedBytes: > 0 };
-        if (!hasQuota && pool is not { MaxUsedBytes: 0, MaxProvisionedBytes: 0 })
+        bool isOther = pool.MaxUsedBytes != (old?.MaxUsedBytes ?? 0)
+            || pool.MaxProvisionedBytes != (old?.MaxProvisionedBytes ?? 0);
+        if (isOther && (!hasQuota || targets.IsMirror))
         {
             PoolQuotaRequest quota = new()
             {

@@ -16,12 +16,20 @@ namespace Fastblock.Roles.Cli.Mirrors;
 /// <summary><c>fastblock mirror demote</c>, <c>promote</c> and <c>rejoin</c>.</summary>
 internal static class MirrorSwitch
 {
+    public const string FailingAdvice = "mend what 'fastblock mirror ls' says there; the next backup here tells of it";
+
     public static async ReactorTask DemoteAsync(MirrorRun mirror, string? to)
     {
         SeriesStatus series = await mirror.FindAsync();
         MirrorRecord settings = MirrorOptions.SettingsOf(mirror.Parsed, mirror.Name, series.Record.Mirror);
         SiteName heir = await mirror.WithRepoAsync(series.Repo,
             repo => new MirrorSources(mirror, repo).FindHeirAsync(series.Record, to));
+        if (series.Record.Role is SeriesRole.Primary
+            && series.Record.State.Standbys.Any(site => site.Cluster == heir.Cluster && site.Trouble.Length > 0))
+        {
+            throw new OperatorException(ExitCode.WrongState,
+                $"'{mirror.Name}' was not demoted, since its standby at site '{heir.Name}' fails: {FailingAdvice}");
+        }
         settings.Heir = heir.Cluster;
         series = await mirror.Admin.DemoteAsync(series.Record.Id, settings);
         mirror.Aftermath = $"'{mirror.Name}' stays demoted, and workers go on trying: repeat the command, or take "

@@ -50,6 +50,7 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
             {
                 MirrorRecord? earlier = record.Followed.FirstOrDefault(one => one.Name == name)?.Mirror;
                 MirrorRecord settings = new(MirrorOptions.SettingsOf(run.Parsed, "", earlier)) { Name = "" };
+                settings.WholeSite = pool is null || earlier is { WholeSite: true };
                 followed.Add(new() { Cluster = primary.Description.Cluster, Name = name, Mirror = settings });
             }
             return followed.SelectMany(one => FollowedVolume.ListNew(repo, primary, one, lineages)).ToList();
@@ -69,7 +70,8 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
             _results.Add(($"mirror '{name}' added", json => json.WriteString("name", name)));
         }
         Notice.Tell(BackupQueries.WhyNoWorker(await BackupQueries.SetupAsync(run.Step()), record));
-        Finish($"site '{followed[0].Mirror.Site}' mirrors each volume of {Scope} that has a plan, also future ones");
+        Finish($"site '{followed[0].Mirror.Site}' mirrors each volume of {Scope} that has a plan, also future ones"
+            + (pool is null ? "; repeat the command for a new pool" : ""));
     }
 
     public async ReactorTask RunAsync(Func<MirrorRun, ReactorTask> body)
@@ -107,9 +109,17 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
         // Until all are promoted, the other site may go on as the primary, and make new volumes.
         if (_failures.Count == 0)
         {
-            if (trouble is not null) { throw new OperatorException(ExitCode.Failed, trouble); }
-            if (handover is not null) { await handover.AddSettingsAsync(); }
-            _ = await UnfollowAsync();
+            try
+            {
+                if (trouble is not null) { throw new OperatorException(ExitCode.Failed, trouble); }
+                if (handover is not null) { await handover.AddSettingsAsync(); }
+                _ = await UnfollowAsync();
+            }
+            catch (OperatorException)
+            {
+                Finish(); // no later run can tell the recovery points
+                throw;
+            }
         }
         else if (pool is null)
         {
@@ -122,7 +132,11 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
     /// <summary>Demotes or rejoins, and then follows the pool at the other site.</summary>
     public async ReactorTask HandOverAsync(Func<MirrorRun, ReactorTask> body, bool needsAll)
     {
-        if (needsAll) { RequireAllMirrored(await ListAsync(MirrorList.IsMirrored, mayBeEmpty: true)); }
+        if (needsAll)
+        {
+            RequireAllMirrored(await ListAsync(one => MirrorList.IsMirrored(one) || one.Rules is not null,
+                mayBeEmpty: true));
+        }
         // A lost primary may not have heard of a standby that the other site has promoted.
         await ForEachAsync(await ListAsync(one => MirrorList.IsMirrored(one) || (!needsAll && one.Rules is not null)),
             body);
@@ -167,13 +181,20 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
     }
 
     /// <summary>Refuses a switch that would leave an image of the pool behind.</summary>
+    /// <param name="volumes">Those with a mirror or a plan.</param>
     private void RequireAllMirrored(List<SeriesStatus> volumes)
     {
-        HashSet<ulong> mirrored = [.. volumes.SelectMany(one => one.Record.Base?.Images ?? [])];
+        HashSet<ulong> mirrored = ImagesOf(MirrorList.IsMirrored);
+        HashSet<ulong> failing = ImagesOf(one => one.Record.State.Standbys is [_, ..] sites
+            && sites.All(site => site.Trouble.Length > 0));
         SortedSet<string> pools = PoolsOf(volumes);
         Refuse(image => !mirrored.Contains(image.Id.Value), "have no known standby",
-            "wait for the next backup of a new image, or demote the volumes one by one");
+            "wait for the next backup of a new image, mirror a new pool, or demote the volumes one by one");
+        Refuse(image => failing.Contains(image.Id.Value), "have failing standbys", MirrorSwitch.FailingAdvice);
         Refuse(image => image.HasWriters, "have writers", "stop them, or run 'fastblock image fence' for dead ones");
+
+        HashSet<ulong> ImagesOf(Func<SeriesStatus, bool> isMeant) =>
+            [.. volumes.Where(isMeant).SelectMany(one => one.Record.Base?.Images ?? [])];
 
         void Refuse(Func<ImageInfo, bool> isLeft, string why, string advice)
         {
@@ -222,10 +243,12 @@ internal sealed class PoolMirror(CopyRun run, string? pool)
         });
         if (followed is null)
         {
-            Notice.Tell($"new volumes of the other site are not mirrored yet: run 'fastblock mirror add {own}' later");
+            Notice.Tell($"the other site has not described pool '{own}' yet, so its new volumes are not mirrored: run "
+                + $"'fastblock mirror add {own}' later");
             return;
         }
         followed.Mirror = new(series.Mirror) { Pool = followed.Name == own ? series.Mirror.Pool : own };
+        followed.Mirror.WholeSite = pool is null;
         await FollowAsync(series.Repo, followed);
     }
 

@@ -85,6 +85,10 @@ internal sealed class SiteHandover(CopyRun run, SiteView site)
         }
         plan.Refresh(() => RequireNamesAsync(images));
         SiteSettings settings = new(run, _targets, plan);
+        foreach (uint pool in images.Select(one => one.Described.Pool).Distinct())
+        {
+            settings.UpdatePool(site.Pools[pool]);
+        }
         settings.AddLimits();
         HashSet<ulong> groups = settings.AddGroups();
         plan.Refresh(_targets.RefreshAsync);

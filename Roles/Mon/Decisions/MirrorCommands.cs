@@ -73,8 +73,8 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
         {
             return Invalid($"a mirror needs the name of its site: {Names.Rule}");
         }
-        FollowedPool pool =
-            new() { Cluster = request.Cluster, Name = mirror.Name, Mirror = new(Settings()) { Name = "" } };
+        MirrorRecord settings = new(Settings()) { Name = "", WholeSite = mirror.WholeSite };
+        FollowedPool pool = new() { Cluster = request.Cluster, Name = mirror.Name, Mirror = settings };
         return new FollowedPools(facts).Follow(request.Repo, pool);
     }
 

@@ -17,7 +17,8 @@ internal static class StandbyText
 
         bool IsLate(SiteName site)
         {
-            long period = site.AppliedMs == 0 ? Math.Max(every, MirrorRules.FirstCopyMillis) : every;
+            bool isCopying = site is { AppliedMs: 0, Trouble: "" };
+            long period = isCopying ? Math.Max(every, MirrorRules.FirstCopyMillis) : every;
             return site.SinceMs != 0 && state.BackupMs - Math.Max(site.AppliedMs, site.SinceMs) > 3 * period;
         }
     }

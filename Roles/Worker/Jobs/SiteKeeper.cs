@@ -142,8 +142,21 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
                 string? why = await TryAddAsync(volume);
                 obstacle ??= why;
             }
+            if (pool.Mirror.WholeSite) { obstacle ??= WhyPoolIsLeft(open.Repo, primary); }
         }
         if (obstacle is not null) { throw new OperatorException(ExitCode.WrongState, obstacle); }
+    }
+
+    /// <summary>Only an administrator may make the pool for its standbys.</summary>
+    private string? WhyPoolIsLeft(Repository repo, SiteView primary)
+    {
+        HashSet<string> followed =
+            [.. record.Followed.Where(one => one.Cluster == primary.Description.Cluster).Select(one => one.Name)];
+        string? left = primary.SeriesIn(repo).Where(one => one is { Role: SeriesRole.Primary, Planned: true })
+            .Select(one => primary.NameOf(one.Image, one.Group)?.Pool).OfType<string>()
+            .FirstOrDefault(pool => !followed.Contains(pool));
+        return left is null ? null
+            : $"pool {left} of the other site is not mirrored: repeat 'fastblock mirror add --all'";
     }
 
     /// <returns>Null, or the reason why the volume gets no standby.</returns>

@@ -163,6 +163,32 @@ public sealed class MirrorTests
         Assert.Equal(0, b.Try("fastblock mirror ls --json").Json().GetArrayLength());
     }
 
+    [Fact]
+    public void A_site_is_not_demoted_while_a_pool_is_left_out_or_a_standby_fails()
+    {
+        const string Pool = "fastblock pool create app --replicas 1 --pgs 2 --failure-domain osd";
+        const string Add = "fastblock mirror add --all --from safe --site lyon";
+        using BackupRig a = new(), b = new();
+        a.Run($"""
+            {Pool}; fastblock image create app/x --size 1M; fastblock repo add safe $PWD/safe --out safe.repo
+            fastblock backup plan add app --every 10s; fastblock backup now app/x
+            """);
+        b.Run($"fastblock repo add safe --from {a.PathOf("safe.repo")}");
+        Shell.Until("the description", () => b.Try(Add).Code == 0);
+        a.Run($"""
+            {Pool.Replace("app", "new")}; fastblock image create new/y --size 8M
+            fastblock backup plan add new --every 10s; fastblock backup now new/y
+            """);
+        Shell.Until("the warning", () => b.Try("fastblock health").Output.Contains("pool new of the other site"));
+        a.Try("fastblock mirror demote --all").Refused(5, "new/y");
+
+        b.Run($"{Pool.Replace("app", "new")}; fastblock pool set new --max-provisioned 1M");
+        b.Run($"fastblock image create new/own --size 1M; {Add}");
+        Shell.Until("the failure", () => a.Try("fastblock health").Output.Contains("has no complete copy, and fails"));
+        a.Try("fastblock mirror demote --all").Refused(5, "have failing standbys: new/y");
+        a.Try("fastblock mirror demote new/y").Refused(5, "its standby at site 'lyon' fails");
+    }
+
     private static void UntilFollowed(BackupRig primary, int volumes) => Shell.Until("all standbys to report",
         () => primary.Try("fastblock mirror ls | grep -c 'primary .* followed by'").Output == $"{volumes}\n");
 

@@ -112,21 +112,24 @@ are_followed() {
 
 are_protected() { test "$(fastblock backup status | grep -c ' ok$')" = $((volumes - 1)); }
 
+is_applied() { fastblock mirror ls "$1" | grep ' ok$'; }
+
 # Its standby stays. That must stop neither the switch nor the tenant's key.
 remove_a_volume() {
     at a
     fastblock image create acme/gone --size 1M
     at b
-    await fastblock snap ls acme/gone
+    await is_applied acme/gone
     at a
     fastblock image rm acme/gone
 }
 
-# switch FROM TO
+# switch FROM TO QUOTA
 switch() {
     at "$1"
     await are_followed
     write vol/v6
+    fastblock pool set acme --max-used "$3"
     listings > expected
     step "demoting $1"
     fastblock mirror demote --all --site "$1"
@@ -134,7 +137,7 @@ switch() {
     step "promoting $2"
     fastblock mirror promote --all --yes > "$2.said"
     step "$2 is the primary"
-    if fastblock mirror rm acme/gone --force 2> /dev/null; then await fastblock image rm acme/gone; fi
+    if fastblock mirror rm acme/gone 2> /dev/null; then await fastblock image rm acme/gone; fi
     check "$2"
 }
 
@@ -148,8 +151,8 @@ fastblock repo add nas --from nas.repo
 sleep 6 # the description follows within 5 s
 fastblock mirror add --all --from nas --site b
 remove_a_volume
-switch a b
-switch b a
+switch a b 900M
+switch b a 800M
 
 await are_protected
 cluster=$(fastblock status --json | sed -n 's/^  "\(cluster\|uuid\)": "\(.*\)",$/\2/p')

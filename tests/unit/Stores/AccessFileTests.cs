@@ -91,6 +91,7 @@ public sealed class AccessFileTests : IDisposable
 
     [Theory]
     [InlineData("hush", "access key is missing")]
+    [InlineData("access_key=A\ndeclare -x AWS_SECRET_ACCESS_KEY=\"hush\\$1\"", "has a backslash")]
     [InlineData("access_key=hush", "secret key is missing")]
     [InlineData("access_key=A\nsecret_key='hush", "unmatched quote")]
     [InlineData("[a]\naccess_key=A\n[b]\nsecret_key=hush", "several profiles")]

@@ -14,7 +14,10 @@ internal static class S3Credentials
 {
     private enum Field { None, AccessKey, SecretKey, Token, Region }
 
-    private sealed record Setting(string Profile, Field Field, string Value);
+    private sealed record Setting(string Profile, Field Field, string Value)
+    {
+        public bool MayHaveEscapes { get; init; }
+    }
 
     /// <summary>Sets the keys and the token, and the region unless there is one. Blocks, and throws
     /// <see cref="OperatorException"/>.</summary>
@@ -82,6 +85,10 @@ internal static class S3Credentials
             return "it has several profiles, and none is [default]";
         }
         _ = settings.RemoveAll(one => one.Profile != profile);
+        if (settings.Exists(one => one.MayHaveEscapes && one.Value.Contains('\\')))
+        {
+            return "a value has a backslash, which shells read in different ways; write it plainly, in single quotes";
+        }
         string[] values = ["", "", "", "", ""];
         foreach ((_, Field field, string value) in settings)
         {
@@ -117,7 +124,10 @@ internal static class S3Credentials
                 {
                     continue;
                 }
-                settings.Add(new Setting(profile, FieldOf(LastWord(key)), ValueOf(value, profile.Length == 0)));
+                settings.Add(new Setting(profile, FieldOf(LastWord(key)), ValueOf(value, profile.Length == 0))
+                {
+                    MayHaveEscapes = profile.Length == 0 && !value.StartsWith('\''),
+                });
             }
         }
         return settings;

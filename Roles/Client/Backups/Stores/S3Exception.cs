@@ -55,7 +55,7 @@ internal sealed class S3Exception(StoreFault fault, string text, int attempts = 
             HttpRequestError.NameResolutionError => ($"{host} is not found. Check the endpoint and the DNS", Few),
             HttpRequestError.ConnectionError when cause is not SocketException
             { SocketErrorCode: SocketError.ConnectionReset } =>
-                ($"{host} accepts no connection. Check the endpoint, the server and the firewall", Few),
+                ($"{host} accepts no connection. Check the endpoint, the server, any proxy, and the firewall", Few),
             HttpRequestError.SecureConnectionError when cause is not (IOException or SocketException) =>
                 (OfHandshake(cause.Message, host), 1),
             HttpRequestError.InvalidResponse => ($"{host} does not speak HTTP. Check the endpoint", Few),
