@@ -21,7 +21,9 @@ public sealed class MirrorRoleTests : MirrorFixture
         Assert.Equal(isHeir ? StatusOk : StatusWrongState, Mirror(MirrorChange.Stop).Status);
         End(MirrorChange.Promote, force: !isHeir);
         Assert.Equal((6U, "", isHeir ? "theirs" : ""), (Series.Era, Series.Folder, Series.Mirror.Inherited));
-        Assert.Equal(("", false), (NamesOf(Member(2)), Image(Member(2)).IsStandby));
+        Assert.False(Image(Member(2)).IsStandby);
+        Assert.Equal(isHeir, NamesOf(Member(2)).Length > 0);
+        Assert.Equal(isHeir, MirrorRules.HasInheritedBase(Series));
         Assert.Equal(Rules(), Next().Rules);
         Assert.Equal(["MIRROR_ADDED", "MIRROR_STOPPED", "MIRROR_PROMOTED"], Ok(Mon.Do(new() { Events = new() }))
             .EventsResult.Events.Reverse().Select(one => one.Code).Where(code => code[..3] is "MIR" or "COM"));
