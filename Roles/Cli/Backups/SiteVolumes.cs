@@ -100,12 +100,18 @@ internal sealed class SiteVolumes(Repository repo, SiteView site, SitePlan plan)
         FoundSeries? series = await FoundSeries.ReadAsync(repo, folder);
         if (series is { Damage: null, Head.Listed: [.., CatalogEntry entry] })
         {
+            // The cluster may have died between a manifest and its catalog. Such a backup is complete.
+            if (series.HasUnlisted)
+            {
+                CatalogEntry? last = (await series.Head.SalvageAsync(repo)).Listed.LastOrDefault();
+                if (last?.Manifest.Turn > series.Head.File!.Value.Turn) { entry = last; }
+                else { _ = _unlisted.Add(folder); }
+            }
             try
             {
                 BackupManifest manifest = await repo.ManifestAsync(folder, CatalogEntries.FileOf(entry));
                 _newest.AddRange(
                     manifest.Images.Select(one => new ChosenBackup(repo, series.Head, entry, manifest, one)));
-                if (series.HasUnlisted) { _ = _unlisted.Add(folder); }
             }
             catch (DamageException damage) { _faults[folder] = damage.Message; }
         }

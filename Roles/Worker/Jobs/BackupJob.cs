@@ -151,8 +151,9 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         {
             await writer.AddAsync(member.Record, member.Source.Port, before);
         }
-        RepoFileName file = await writer.FinishAsync();
+        // Before the manifest, since the restore of a site takes one that no catalog lists.
         await RequireSnapshotsAsync(held.Id, since);
+        RepoFileName file = await writer.FinishAsync();
 
         // New damage may have hit older backups, too.
         if (!Equals(known, folder.Newest)) { folder.State.Verifying = new VerifyCursor(); }

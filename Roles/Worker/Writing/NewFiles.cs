@@ -83,6 +83,7 @@ internal sealed class NewFiles(Repository repo, SeriesFolder folder, ulong turn,
         }
         try
         {
+            _unpublished.Reverse(); // no manifest may outlast its packs
             foreach (RepoFileName name in _unpublished) { await repo.Store.DeleteAsync(folder.PathOf(name)); }
         }
         catch (StoreException) { } // the next accepted job deletes them

@@ -155,6 +155,11 @@ public sealed partial class SiteRestoreTests
         const string Plan = "fastblock backup restore vol rescue --dry-run";
         Shell.Until("the description", () => a.Try(Plan).Output.Contains("rescue/x"));
         a.Run("rm $(ls nas/series/*/catalog-* | tail -1)");
+        a.Run("""
+            fastblock backup restore vol whole --yes
+            fastblock image export whole/x - | cmp - <(fastblock image export vol/x -)
+            truncate -s 99 $(ls nas/series/*/manifest-* | tail -1)
+            """);
         CommandResult planned = a.Try(Plan);
         Assert.Equal(1, planned.Code);
         Assert.Contains("cannot be restored: vol/x", planned.Output, StringComparison.Ordinal);
