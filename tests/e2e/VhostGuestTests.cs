@@ -158,7 +158,8 @@ public sealed class VhostGuestTests
         public void Until(string line)
         {
             Shell.Until($"the guest to say '{line}'", () => _process.HasExited
-                || File.ReadAllText(_console).Contains($"guest: {line}\r\n", StringComparison.Ordinal));
+                || File.ReadAllText(_console).Contains($"guest: {line}\r\n", StringComparison.Ordinal),
+                () => $"{File.ReadAllText(_console)}\n{_last.Log}");
             if (_process.HasExited) { _ = Finish(); } // which says why
         }
 

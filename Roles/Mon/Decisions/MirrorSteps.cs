@@ -33,6 +33,10 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
             }
             series.Members.Add(member = new MirrorMember { Member = step.Member });
         }
+        if (changes.NewestImage(member.Image) is { } stage && IsUselessStage(series, stage, step))
+        {
+            return Discard(series, member, stage, changes, now);
+        }
         MonVerdict verdict = changes.NewestImage(member.Image) switch
         {
             { IsNamed: true } known when step.Parent?.Image != member.Image => Resize(series, known, step),
@@ -141,6 +145,23 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
             return Resize(series, other, step);
         }
         return step.Parent is null ? Make(member, step, now) : Failed("the parent of the standby is gone");
+    }
+
+    /// <summary>True for the ancestor of an encrypted clone that was flattened before its standby was complete.
+    /// </summary>
+    private static bool IsUselessStage(SeriesRecord series, ImageInfo image, JobStandby step) =>
+        image is { IsNamed: true, Snapshots.Live: [], Encryption: null or { Check: 0 } } && image.StandbyOf == series.Id
+        && step is { Parent: null, KeyCheck: not 0 };
+
+    /// <summary>The name is free only after this commit, so the worker repeats its step.</summary>
+    private MonVerdict? Discard(SeriesRecord series, MirrorMember member, ImageInfo stage, MonChanges changes,
+        LeaderTime now)
+    {
+        MonVerdict freed = new ImageRemoval(facts, images).Free(stage with { StandbyOf = 0 }, now);
+        if (freed.Changes is null) { return AsFailure(freed); }
+        changes.Add(freed.Changes);
+        _ = series.Members.Remove(member);
+        return null;
     }
 
     private MonVerdict Replace(SeriesRecord series, MirrorMember member, ImageInfo parent, JobStandby step,

@@ -220,7 +220,9 @@ internal sealed class MirrorJob(Job job, Repository repo)
                 Parent = parent,
             },
         });
-        return job.Series.Members.First(one => one.Member == member.Member).Image;
+        // The monitors may first have had to remove a stage of no use.
+        return job.Series.Members.FirstOrDefault(one => one.Member == member.Member)?.Image
+            ?? await PrepareAsync(member, parent);
     }
 
     private string PoolFor(string ofPrimary) => job.Series.Mirror.Pool is { Length: > 0 } own ? own : ofPrimary;

@@ -3,6 +3,7 @@ using System.Buffers;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;
 using Fastblock.Roles.Client.Copy;
@@ -12,7 +13,8 @@ namespace Fastblock.Roles.Worker.Jobs;
 
 /// <summary>Compares an image of a backup with the snapshot that it should equal. It uses the frames that a
 /// verification downloads anyway, and passes over damaged ones.</summary>
-internal sealed class SnapshotComparer(SavedImage backup, ImagePort snapshot, WorkMeter meter)
+/// <param name="entry">Of the backup; gets the damage that the comparison meets.</param>
+internal sealed class SnapshotComparer(SavedImage backup, CatalogEntry entry, ImagePort snapshot, WorkMeter meter)
 {
     private const int FramesAtOnce = 4;
 
@@ -41,6 +43,8 @@ internal sealed class SnapshotComparer(SavedImage backup, ImagePort snapshot, Wo
                 ? Pipeline.RunAsync(frames, FramesAtOnce, frame => CompareAsync(port, frame.Plain,
                     [.. frame.Frame.PartsIn(visible)]))
                 : ReactorTask.Completed);
+        // The verifier leaves out layers that an earlier slice has passed, or that are newer than the first.
+        if (view.Damage is not null) { DamagedRanges.Add(entry, backup.Record.Member, zone.Offset, zone.End); }
         if (stored is null || next is not null) { return next; }
 
         // Stored blocks that the backup lacks must be zeros.

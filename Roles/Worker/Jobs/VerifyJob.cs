@@ -66,7 +66,8 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
         return SavedImage.Of(repo, folder.Name, _verifier.ManifestOf(folder.Newest), member) is { } saved
             && job.Context.Mon.Map.TryGetImage(new ImageId(image), out ImageInfo? info) && info.IsNamed
             && await job.Images.SnapshotAsync(job.Series.Base, image) is { } snapshot
-            ? new SnapshotComparer(saved, (await job.Images.ReadAsync(snapshot.Record)).Port, job.Meter) : null;
+            ? new SnapshotComparer(saved, folder.Newest!, (await job.Images.ReadAsync(snapshot.Record)).Port, job.Meter)
+            : null;
     }
 
     /// <summary>Marks the backups that may have the fault: those since the last verification, or the last full

@@ -63,7 +63,7 @@ internal static class Faults
     {
         CommandResult result = cluster.Cli("status", "--json", "--timeout", "5");
         return result.Code == 0 && result.Json().GetProperty("osds_up").GetInt32() == count;
-    });
+    }, cluster.Logs);
 
     /// <summary>An OSD that is not <paramref name="other"/>: with three OSDs and three replicas it
     /// follows where the other leads.</summary>

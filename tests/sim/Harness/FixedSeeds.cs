@@ -138,7 +138,12 @@ internal static class FixedSeeds
         // a discard waits through a snapshot and a flatten; a removal arrives after its retry was refused
         ["clones"] = [137, 260, 701240, 701960, 705525],
         ["snapshots"] = [706234], // a move takes a replica away while it is audited
-        ["backups"] = [701395], // a group loses a member, and takes two snapshots before the upkeep's next step
+        ["backups"] =
+        [
+            701395, // a group loses a member, and takes two snapshots before the upkeep's next step
+            1812, // only the comparison with the snapshot reads a lost pack
+        ],
+        ["sites"] = [1011], // an encrypted clone is flattened while its standby has only an ancestor
         // two backfills carry one disk's lost history to the last sound replica;
         // a leader has lost both tables of an object, and one follower needs a backfill
         ["rottensnapshots"] = [701401, 703602],

@@ -92,7 +92,8 @@ public sealed class BadRepositoryTests
         {
             BackupVerifier verifier = new(bench.Repo, bench.Folder, meter) { DeadlineNanos = 0 };
             bench.Run(verifier.OpenAsync(bench.Catalog.Backups));
-            SnapshotComparer comparer = new(bench.Open(bench.Catalog.Backups[0]), new(bench.Image), meter);
+            CatalogEntry first = bench.Catalog.Backups[0];
+            SnapshotComparer comparer = new(bench.Open(first), first, new(bench.Image), meter);
             next = bench.Run(comparer.CheckAsync(verifier, 0, from));
             differs |= comparer.Differs;
         }
