@@ -80,9 +80,10 @@ public sealed class S3AnswerTests : IDisposable
     [InlineData(403, "<Error><Code>AccessDenied</Code></Error>", false)]
     public void A_copy_counts_only_with_its_result(int status, string text, bool isCopied)
     {
-        StoreRig rig = Script(Answer(200, "  <Error><Code>InternalError</Code></Error>"), Answer(status, text));
+        StoreRig rig = Script(Answer(200, "  <Error><Code>InternalError</Code></Error>"), Answer(status, text),
+            Answer(200, "x"));
         Assert.Equal(isCopied, rig.Wait(rig.Store.TryCopyAsync("a", "b")));
-        Assert.Equal(2, _requests.Count);
+        Assert.Equal(isCopied ? 3 : 2, _requests.Count);
     }
 
     [Fact]

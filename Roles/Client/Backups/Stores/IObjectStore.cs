@@ -21,8 +21,8 @@ internal interface IObjectStore : IDisposable
     /// caller may reuse the memory only after a success.</summary>
     ReactorTask PutAsync(string path, IReadOnlyList<ReadOnlyMemory<byte>> parts);
 
-    /// <summary>Gives a file a second path, without moving its bytes through this host. The copy is as durable as a
-    /// written file.</summary>
+    /// <summary>Gives a file that is not empty a second path, without moving its bytes through this host. The copy is
+    /// as durable as a written file.</summary>
     /// <returns>False if the store will not copy, or lacks the file. The new path may then have an empty file.
     /// </returns>
     ReactorTask<bool> TryCopyAsync(string from, string to);

@@ -54,7 +54,8 @@ internal sealed class S3Store : IObjectStore
         bool isCopied = false;
         S3Request request = new(HttpMethod.Put, _top + to, async answer => isCopied = await answer.ReadCopyAsync());
         await RunAsync(_calls.Begin(to), $"copy {from}", request with { CopyOf = _top + from });
-        return isCopied;
+        // SeaweedFS reports a success even if the source is missing.
+        return isCopied && await GetAsync(to, 0, 1) is [_];
     }
 
     public async ReactorTask<byte[]?> GetAsync(string path, long offset, int maxBytes)
