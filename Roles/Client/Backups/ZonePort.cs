@@ -18,8 +18,13 @@ internal sealed class ZonePort
     private readonly Reactor _reactor;
     private readonly ImagePort _port;
 
-    private ZonePort(Reactor reactor, ImagePort port, ImageZone zone, List<BlockSet> origins) =>
-        (_reactor, _port, Zone, Origins) = (reactor, port, zone, origins);
+    private ZonePort(Reactor reactor, ImagePort port, ImageZone zone, List<BlockSet> origins)
+    {
+        _reactor = reactor;
+        _port = port;
+        Zone = zone;
+        Origins = origins;
+    }
 
     public ImageZone Zone { get; }
 

@@ -46,7 +46,9 @@ internal sealed class MirrorEnd(MonFacts facts, MonChanges changes)
         series.Mirror.Heir = ByteString.Empty;
         Inherit(series);
         series.Era = Math.Min(Math.Max(series.Era, series.State.HighestEra), MirrorRules.MaxEra - 1) + 1;
-        (series.Role, series.Folder, series.State) = (SeriesRole.Primary, "", new SeriesState());
+        series.Role = SeriesRole.Primary;
+        series.Folder = "";
+        series.State = new SeriesState();
         series.CreatedMs = wallMillis;
         series.Removals.Clear();
         return series;

@@ -151,6 +151,10 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
         {
             await writer.AddAsync(member.Record, member.Source.Port, before);
         }
+        if (previous.Exists(image => image?.Copies is { IsRefused: true }))
+        {
+            job.Context.Log.Info($"{job}: the repository has refused a copy, so the data was uploaded again");
+        }
         // Before the manifest, since the restore of a site takes one that no catalog lists.
         await RequireSnapshotsAsync(held.Id, since);
         RepoFileName file = await writer.FinishAsync();
@@ -170,11 +174,15 @@ internal sealed class BackupJob(Job job, OpenRepo repo)
     /// <returns>For each member the backup to build on, or null.</returns>
     private async ReactorTask<List<PreviousImage?>> FindPreviousAsync(OwnFolder folder)
     {
-        (SeriesFolder source, CatalogEntry? entry, PackCopies? copies) = (folder.Name, folder.Newest, null);
+        SeriesFolder source = folder.Name;
+        CatalogEntry? entry = folder.Newest;
+        PackCopies? copies = null;
         if (entry is null && await FindInheritedAsync() is ({ } head, { } last))
         {
             SeriesFiles packs = await SeriesFiles.ListAsync(repo.Repo, head.Folder, RepoFileKind.Pack);
-            (source, entry, _inherited) = (head.Folder, last, head.Catalog);
+            source = head.Folder;
+            entry = last;
+            _inherited = head.Catalog;
             copies = new PackCopies(folder.Files, source, packs);
         }
         BackupManifest? manifest = null;
