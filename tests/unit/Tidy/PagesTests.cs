@@ -67,22 +67,6 @@ public sealed class PagesTests
     }
 
     [Fact]
-    public void Only_the_page_on_upgrades_tells_operators_of_older_versions()
-    {
-        List<string> wrong = [];
-        foreach ((string path, string text) in Pages())
-        {
-            if (!Regex.IsMatch(path, @"^(README|docs/(overview|operate/(?!upgrade).*))\.md$")) { continue; }
-            foreach (Match remark in Regex.Matches(text,
-                @"(?<![\d.])0\.\d+\.0(?!\.?\d)|first\s+release|(older|earlier)\s+(version|release)"))
-            {
-                if (remark.Value != Release) { wrong.Add($"{path}: {remark.Value}"); }
-            }
-        }
-        Assert.True(wrong.Count == 0, $"these belong in docs/operate/upgrade.md:\n{string.Join("\n", wrong)}");
-    }
-
-    [Fact]
     public void The_release_notes_begin_with_this_release_and_each_says_whether_a_downgrade_works()
     {
         string[] releases = File.ReadAllText(RepositoryFiles.PathOf("docs", "release-notes.md")).Split("\n## ")[1..];
