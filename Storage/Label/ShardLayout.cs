@@ -18,11 +18,12 @@ internal sealed class ShardLayout
     private readonly Queue<ReactorSignal<bool>> _waiting = new();
     private bool _busy;
 
-    private ShardLayout(IBlockDevice part, DeviceLabel label, in ShardSuperblock superblock)
+    private ShardLayout(IBlockDevice part, DeviceLabel label, in ShardSuperblock superblock, ulong commonFeatures)
     {
         Part = part;
         Label = label;
         Superblock = superblock;
+        FeaturesOfAllPlaces = commonFeatures;
         DataBytes = superblock.DataBytes + label.AddedBytes;
     }
 
@@ -33,6 +34,9 @@ internal sealed class ShardLayout
 
     /// <summary>Superblock as it is on the device.</summary>
     public ShardSuperblock Superblock { get; private set; }
+
+    /// <summary>Refuse features that all valid places of the superblock had at the opening.</summary>
+    public ulong FeaturesOfAllPlaces { get; }
 
     public int Shard => Superblock.Shard;
     public long LogOffset => Superblock.LogOffset;
@@ -63,9 +67,8 @@ internal sealed class ShardLayout
             choice.Add(status, block.Span(0, HeaderBlock.BlockBytes), offset);
         }
         LabelStatus result = choice.Result(out ShardSuperblock superblock, out string text);
-        return result is LabelStatus.Ok
-            ? new ShardLayoutResult(LabelStatus.Ok, new ShardLayout(part, label, in superblock), "")
-            : new ShardLayoutResult(result, null, text);
+        if (result is not LabelStatus.Ok) { return new ShardLayoutResult(result, null, text); }
+        return new ShardLayoutResult(result, new ShardLayout(part, label, in superblock, choice.CommonFeatures), "");
     }
 
     /// <summary>True if the shard has the format in which small writes are written once.</summary>
@@ -80,14 +83,14 @@ internal sealed class ShardLayout
 
     /// <summary>Sets refuse features. Both pairs of the superblock get them before they are used, since damage may
     /// destroy the newer one.</summary>
-    public async ReactorTask<Errno> RefuseAsync(ulong features)
+    public ReactorTask<Errno> RefuseAsync(ulong features) =>
+        UpdateBothPairsAsync(old => old with { RefuseFeatures = old.RefuseFeatures | features });
+
+    /// <summary>Like <see cref="UpdateAsync"/>, but leaves no pair with the state before the change.</summary>
+    public async ReactorTask<Errno> UpdateBothPairsAsync(Func<ShardSuperblock, ShardSuperblock> change)
     {
-        Errno status = Errno.None;
-        for (int pair = 0; pair < 2 && status is Errno.None; pair++)
-        {
-            status = await UpdateAsync(old => old with { RefuseFeatures = old.RefuseFeatures | features });
-        }
-        return status;
+        Errno status = await UpdateAsync(change);
+        return status is Errno.None ? await UpdateAsync(change) : status;
     }
 
     /// <summary>Changes the superblock durably; updates run one after another.</summary>

@@ -42,8 +42,10 @@ internal readonly record struct ShardSuperblock
     /// <summary>Refuse feature: entries and sessions may have the epoch of a withdrawal.</summary>
     public const ulong Withdrawals = 1UL << 14;
 
-    public const ulong KnownRefuse = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges
-        | Extended | Sums | Withdrawals;
+    /// <summary>Refuse features that every shard of an OSD has before its log is opened.</summary>
+    public const ulong OsdFeatures = PlacedPayloads | LostBlocks | WriteOnce | Snapshots | Depths | LostRanges | Sums;
+
+    public const ulong KnownRefuse = OsdFeatures | Extended | Withdrawals;
     public const ulong KnownReadOnly = 0;
 
     internal const int DeviceAt = 16;

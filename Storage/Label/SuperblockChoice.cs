@@ -14,6 +14,9 @@ internal sealed class SuperblockChoice(DeviceLabel label, int shard)
     private ushort _otherVersion;
     private Errno _error;
 
+    /// <summary>Refuse features that all valid places have.</summary>
+    public ulong CommonFeatures { get; private set; } = ulong.MaxValue;
+
     public void Add(Errno status, ReadOnlySpan<byte> block, long ownOffset)
     {
         if (status is not Errno.None)
@@ -35,6 +38,7 @@ internal sealed class SuperblockChoice(DeviceLabel label, int shard)
             _foreign = true;
             return;
         }
+        CommonFeatures &= read.RefuseFeatures;
         if (!_found || read.Sequence > _newest.Sequence) { _newest = read; }
         _found = true;
     }

@@ -199,7 +199,6 @@ public sealed class BorrowedPageTests
     private static LoggedObjectWorld NewWorld(int segments = 32, int dataBytes = 1024 * 1024, int objects = 1) =>
         new LoggedObjectWorld(1, segments, dataBytes, groups: 1)
         {
-            WritesOnce = true,
             BlocksPerObject = Blocks,
             Objects = objects,
         }.Begin();

@@ -9,16 +9,17 @@ using Xunit;
 
 namespace Fastblock.Tests.Unit.Storage.Objects;
 
-/// <summary>Goal: a power cut loses nothing while a shard changes where its writes go: with short room, during the
-/// rebuild, and at the switch of its format. Method: a cut at each write of the change, on the real log.</summary>
+/// <summary>Goal: a power cut loses nothing while a shard changes where its writes go: with short room, and during
+/// the rebuild. Method: a cut at each write of the change, on the real log.</summary>
 public sealed class ChangeOfModeTests
 {
     private const int Blocks = 64;
 
     [Fact]
+    [Reaches("objects: blocks become patches")]
     [Reaches("objects: a block overwrites its own page")]
     [Reaches("objects: a small write stays where it was written")]
-    public void To_and_from_short_room() => EveryWrite(() => Scattered(writesOnce: true), world =>
+    public void To_and_from_short_room() => EveryWrite(Scattered, world =>
     {
         Overwrite(world, arePlaced: true);
         world.Store!.Budget.KeptFree = world.Store.Budget.Free;
@@ -60,46 +61,25 @@ public sealed class ChangeOfModeTests
         RestartAndCheck(world);
     }
 
-    [Fact]
-    [Reaches("objects: blocks become patches")]
-    public void The_switch_of_the_format_during_a_move()
-    {
-        HashSet<bool> formats = [];
-        EveryWrite(() => Scattered(writesOnce: false), world =>
-        {
-            Overwrite(world, arePlaced: false);
-            _ = world.Run(world.Log!.Layout.SwitchToWriteOnceAsync());
-            if (world.Device.IsCut) { return; }
-            ReactorTask<Errno> move = world.Mover!.MoveHomeAsync(new PgId(0));
-            Assert.False(move.IsCompleted);
-            world.Store!.SwitchToWriteOnce();
-            Overwrite(world, arePlaced: true);
-            _ = world.Run(move);
-            _ = world.Run(world.Mover.MoveHomeAsync(new PgId(0)));
-        }, world => formats.Add(world.Store!.WritesOnce));
-        Assert.Equal(2, formats.Count);
-    }
-
     /// <summary>Makes a shard with one full object, which single blocks have overwritten.</summary>
-    private static LoggedObjectWorld Scattered(bool writesOnce)
+    private static LoggedObjectWorld Scattered()
     {
         LoggedObjectWorld world = new LoggedObjectWorld(1, segments: 32, dataBytes: 1024 * 1024, groups: 1)
         {
-            WritesOnce = writesOnce,
             BlocksPerObject = Blocks,
             Objects = 1,
         }.Begin();
         for (int i = 0; i < Blocks; i++) { _ = world.Write(0, 0, i * 5 % Blocks, 1); }
         world.Settle();
         Assert.Equal(Errno.None, world.Run(world.Mover!.MoveHomeAsync(new PgId(0))));
-        Assert.Equal(writesOnce ? 1 : 0, world.Store!.Statistics.PlacePagesWritten);
+        Assert.Equal(1, world.Store!.Statistics.PlacePagesWritten);
         return world;
     }
 
     /// <summary>Makes a shard whose start waits for a place page.</summary>
     private static LoggedObjectWorld Rebuilding()
     {
-        LoggedObjectWorld world = Scattered(writesOnce: true);
+        LoggedObjectWorld world = Scattered();
         world.Crash(onlyProcess: false);
         Assert.True(world.TryOpen());
         world.Device.Holds = request => request.Kind is IoKind.Read && world.IsData(request.OffsetBytes);
@@ -123,12 +103,11 @@ public sealed class ChangeOfModeTests
         Assert.True(world.TryOpen());
         world.CommitAll();
         world.RunUntil(() => !world.Store!.Blobs.IsIncomplete);
-        Overwrite(world, arePlaced: world.Store!.WritesOnce);
+        Overwrite(world, arePlaced: true);
         world.Check();
     }
 
-    private static void EveryWrite(
-        Func<LoggedObjectWorld> prepare, Action<LoggedObjectWorld> change, Action<LoggedObjectWorld>? look = null)
+    private static void EveryWrite(Func<LoggedObjectWorld> prepare, Action<LoggedObjectWorld> change)
     {
         for (int n = 1; ; n++)
         {
@@ -137,7 +116,6 @@ public sealed class ChangeOfModeTests
             change(world);
             bool isCut = world.Device.IsCut;
             RestartAndCheck(world);
-            look?.Invoke(world);
             if (isCut) { continue; }
             Assert.InRange(n, 10, 500);
             return;

@@ -34,7 +34,7 @@ public sealed class DamageTests
     [Fact]
     public void A_rotten_block_at_home_is_named()
     {
-        using ObjectWorld world = new(1);
+        using ObjectWorld world = new(1) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 8));
         world.CleanEverything();
         world.Device.Bytes[Find(world, block: 5) + 100] ^= 1;
@@ -48,7 +48,7 @@ public sealed class DamageTests
     [Fact]
     public void A_rotten_checksum_page_makes_its_blocks_unreadable_until_they_are_written_again()
     {
-        using ObjectWorld world = new(2);
+        using ObjectWorld world = new(2) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 8));
         world.CleanEverything();
         world.Crash(); // forgets the cache
@@ -76,7 +76,7 @@ public sealed class DamageTests
     [Fact]
     public void Silent_peers_hold_a_move_up_once_however_many_checksum_pages_are_lost()
     {
-        using ObjectWorld world = new(10);
+        using ObjectWorld world = new(10) { IsRoomShort = true };
         for (uint index = 0; index < 6; index++)
         {
             Assert.True(world.TryWrite(Group, new ObjectId(Object.Image, index), 0, 2));
@@ -97,7 +97,7 @@ public sealed class DamageTests
     [Fact]
     public void A_checksum_page_that_is_not_read_at_once_is_not_given_up_by_a_move()
     {
-        using ObjectWorld world = new(11);
+        using ObjectWorld world = new(11) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 8));
         world.CleanEverything();
         world.Crash(); // forgets the cache
@@ -154,7 +154,8 @@ public sealed class DamageTests
         Assert.True(world.TryWrite(Group, Object, 0, 4));
         world.Device.FailWrites = true;
         _ = world.Run(world.StartClean(), Errno.Io);
-        world.CheckAll();
+        TestRead read = world.StartRead(Group, Object, 0, 4);
+        Assert.True(world.RunUntil(() => read.IsDone));
         world.Device.FailWrites = false;
         world.CleanEverything();
         world.CheckAll();
@@ -164,7 +165,7 @@ public sealed class DamageTests
     [Fact]
     public void The_audit_finds_every_rotten_block_and_nothing_else()
     {
-        using ObjectWorld world = new(6);
+        using ObjectWorld world = new(6) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 16));
         Assert.True(world.TryWrite(Group, new ObjectId(new ImageId(2), 3), 1, 2));
         world.CleanEverything();
@@ -195,7 +196,7 @@ public sealed class DamageTests
     [Fact]
     public void Two_records_that_share_a_unit_are_reported_and_the_second_is_not_taken()
     {
-        using ObjectWorld world = new(7);
+        using ObjectWorld world = new(7) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 2));
         Assert.True(world.TryWrite(Group, new ObjectId(new ImageId(1), 1), 0, 2));
         world.CleanEverything();

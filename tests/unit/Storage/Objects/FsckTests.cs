@@ -53,10 +53,13 @@ public sealed class FsckTests
             List<InspectRow> rows = world.Fsck();
             List<InspectRow> problems = Problems(rows);
             Assert.Equal(problems.Count, Sum(rows, "damages"));
-            // A block of an object, or a checksum page with all that it vouches for; else a free one, or one
+            // A block of an object, or a table with all that it vouches for; else a free one, or one
             // that the log brings again.
             if (problems.Count > 0) { found++; }
-            if (problems.Count == 1) { Assert.Contains(("what", "BadBlock"), problems[0].Fields); }
+            if (problems.Count == 1)
+            {
+                Assert.Contains(problems[0].Fields, field => field is ("what", "BadBlock" or "BadPlacePage"));
+            }
             world.Device.Media[at + 100] ^= 1;
         }
         Assert.True(found > 0, "no rotten block was found");
@@ -66,7 +69,7 @@ public sealed class FsckTests
     /// <summary>A ring that turns, and its server ended at the n-th write from then on.</summary>
     private static LoggedObjectWorld Cleaned(ulong seed, int cutAfterWrites, bool onlyProcess, out bool cut)
     {
-        LoggedObjectWorld world = new(seed);
+        LoggedObjectWorld world = new(seed) { IsRoomShort = true };
         Assert.True(world.TryOpen());
         for (int step = 0; step < 200; step++) { world.Step(); }
         world.Device.CutAtWrite = world.Device.Writes + cutAfterWrites;

@@ -24,7 +24,6 @@ public sealed class HashedPayloadTests : IDisposable
     {
         _world = new LoggedObjectWorld(1, segments: 32, dataBytes: 1024 * 1024, groups: 1)
         {
-            WritesOnce = true,
             Seals = false,
             HasEqualCrcs = true,
             Losses = _losses,

@@ -106,7 +106,6 @@ public sealed class HotObjectTests
     {
         using HistoryWorld world = new(new LoggedObjectWorld(3, segments: 24, dataBytes: 8 << 20, groups: 1)
         {
-            WritesOnce = true,
             BlocksPerObject = Blocks,
             Objects = 1,
             IsBusy = true,

@@ -12,9 +12,10 @@ namespace Fastblock.Tests.Unit.Storage.Objects;
 /// comparison with the model.</summary>
 public sealed class LoggedObjectTests(ITestOutputHelper output)
 {
+    /// <summary>Lends no page, so that all data goes through the log.</summary>
     private const int SmallRegion = 768 * 1024;
 
-    /// <summary>With room to spare, so that writes of whole units get a place of their own.</summary>
+    /// <summary>With room to spare, so that writes get a place of their own.</summary>
     private const int LargeRegion = 4 * 1024 * 1024;
 
     [Theory]
@@ -27,7 +28,7 @@ public sealed class LoggedObjectTests(ITestOutputHelper output)
     [InlineData(7, LargeRegion)]
     public void Many_lives_on_a_small_ring_lose_nothing(ulong seed, int dataBytes = SmallRegion)
     {
-        using LoggedObjectWorld world = new(seed, dataBytes: dataBytes);
+        using LoggedObjectWorld world = new(seed, dataBytes: dataBytes) { IsRoomShort = dataBytes == SmallRegion };
         Assert.True(world.TryOpen());
         long freed = 0, moved = 0;
         for (int life = 0; life < 25; life++)
@@ -114,6 +115,7 @@ public sealed class LoggedObjectTests(ITestOutputHelper output)
     {
         using LoggedObjectWorld world = new(seed, dataBytes: dataBytes)
         {
+            IsRoomShort = dataBytes == SmallRegion,
             LeaderPercent = dataBytes == SmallRegion ? 5 : 30,
         };
         Assert.True(world.TryOpen());

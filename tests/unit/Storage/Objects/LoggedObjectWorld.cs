@@ -5,6 +5,7 @@ using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Cli.Fsck;
+using Fastblock.Roles.Migration;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
@@ -77,8 +78,8 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     /// <summary>True if background work has to spare clients.</summary>
     public bool IsBusy { get; init; }
 
-    /// <summary>True if the next opening switches the shard to writing once.</summary>
-    public bool WritesOnce { get; set; }
+    /// <inheritdoc cref="ObjectWorld.IsRoomShort"/>
+    public bool IsRoomShort { get; init; }
 
     /// <summary>Blocks of an object. With more than 32, patches are folded although there is room.</summary>
     public int BlocksPerObject { get; init; } = 16;
@@ -103,8 +104,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
     /// <summary>How many steps begin with a new leader.</summary>
     public int LeaderPercent { get; set; } = 5;
 
-    /// <summary>Writes that got a place of their own; there are some only where the data region is
-    /// much larger than the log.</summary>
+    /// <summary>Writes that got a place of their own.</summary>
     public long Placed { get; private set; }
 
     /// <summary>Those of them that a newer leader did not have.</summary>
@@ -115,16 +115,23 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
 
     public int DataEnd { get; private set; }
 
+    /// <returns>Null when the power went before the end.</returns>
+    public ShardLayout? OpenLayout()
+    {
+        DevicePartition part = new(Reactor, Device, _label.PartOffset(0), _label.PartBytes);
+        ShardLayoutResult shard = Run(ShardLayout.OpenAsync(Reactor, part, _label, 0));
+        if (Device.IsCut) { return null; }
+        Assert.Equal((LabelStatus.Ok, ""), (shard.Status, shard.Text));
+        return shard.Layout;
+    }
+
     /// <returns>False when the power went before the end.</returns>
     public bool TryOpen()
     {
         Kv.Dispose();
         Kv = new KvStore();
-        DevicePartition part = new(Reactor, Device, _label.PartOffset(0), _label.PartBytes);
-        ShardLayoutResult shard = Run(ShardLayout.OpenAsync(Reactor, part, _label, 0));
-        if (Device.IsCut) { return false; }
-        Assert.Equal((LabelStatus.Ok, ""), (shard.Status, shard.Text));
-        if (WritesOnce && !shard.Layout!.WritesOnce) { _ = Run(shard.Layout.SwitchToWriteOnceAsync()); }
+        if (OpenLayout() is not { } layout) { return false; }
+        _ = Run(ShardMigration.RunAsync(layout));
         if (Device.IsCut) { return false; }
         DiskLogOptions options = new()
         {
@@ -138,14 +145,15 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
             HeaderCacheBytes = 32 * 1024,
             SealAfterNanos = Seals ? 2_000_000 : 0,
         };
-        LogOpenResult opened = Run(DiskLog.OpenAsync(Reactor, shard.Layout!, options, this, Kv));
+        LogOpenResult opened = Run(DiskLog.OpenAsync(Reactor, layout, options, this, Kv));
         if (Device.IsCut) { return false; }
         Assert.Equal(Errno.None, opened.Status);
         Log = opened.Log!;
         ulong end = Log.DurableSequence;
         Assert.True(end >= _durable, $"durable {_durable}, found {end}");
         _durable = end;
-        Store = new ObjectStore(Reactor, shard.Layout!, Kv, OptionsFor(shard.Layout!));
+        Store = new ObjectStore(Reactor, layout, Kv, OptionsFor(layout));
+        if (IsRoomShort) { Store.Budget.KeptFree = Store.Blobs.Geometry.PageCount; }
         Mover = new ObjectMover(Store);
         _ofAllRuns.AddRange([Store, Mover]);
         Assert.Equal(0, Store.Load().Damaged);
@@ -169,6 +177,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
 
     private ObjectStoreOptions OptionsFor(ShardLayout layout) => ObjectStoreOptions.For(layout) with
     {
+        WritesOnce = true,
         AuBytes = 8192,
         ObjectBytes = BlocksPerObject * Units.BlockBytes,
         IdleNanos = IsBusy ? long.MaxValue : 0,
@@ -237,7 +246,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
             case < 7: Discard(g); break;
             default: break;
         }
-        if (WritesOnce && Prng.Below(50) == 0) { Tend(); }
+        if (Prng.Below(50) == 0) { Tend(); }
         Iterate(Prng.Below(4));
         if (Prng.Below(3) == 0) { CommitSome(Prng.Below(_groups.Length)); }
     }

@@ -141,7 +141,7 @@ public sealed class ObjectCrashPointTests
 
     private static ObjectWorld Prepare(ulong seed)
     {
-        ObjectWorld world = new(seed);
+        ObjectWorld world = new(seed) { IsRoomShort = seed % 3 != 0 };
         world.Device.IsMemory = seed % 2 == 0;
         Assert.True(world.TryWrite(Group, Object, 0, 6));
         for (int i = 0; i < 10; i++)

@@ -22,7 +22,10 @@ public sealed class ObjectStorePropertyTests
     public void Random_operations_with_crashes_read_back_as_the_model_says(ulong seed)
     {
         using ObjectWorld world = new(seed, dataAus: 64 + (int)(seed * 7 % 192), auBytes: 4096 << (int)(seed % 3),
-            objectBytes: seed > 80 ? 256 * 1024 : 64 * 1024, writesOnce: seed > 40);
+            objectBytes: seed > 80 ? 256 * 1024 : 64 * 1024)
+        {
+            IsRoomShort = seed <= 40,
+        };
         if (seed > 80) { world.Objects = 2; }
         world.Device.IsMemory = seed % 4 == 0;
         Prng prng = world.Prng;

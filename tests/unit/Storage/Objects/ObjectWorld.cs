@@ -46,7 +46,7 @@ internal sealed class ObjectWorld : IDisposable
 
     public ObjectWorld(ulong seed, int dataAus = 256, int auBytes = 8192, int objectBytes = 64 * 1024, int segments = 6,
         int segmentBlocks = 32, uint reserve = 8, int moveObjects = 3, int moveBlocks = 8, int chunk = 5,
-        bool writesOnce = false, long idleNanos = 0)
+        long idleNanos = 0)
     {
         Prng = new Prng(seed);
         _segments = segments;
@@ -66,7 +66,7 @@ internal sealed class ObjectWorld : IDisposable
             MoveBlocks = moveBlocks,
             MoveChunkBlocks = chunk,
             MoveRequestsMax = 3,
-            WritesOnce = writesOnce,
+            WritesOnce = true,
             IdleNanos = idleNanos,
             IdleRequestsPerSecond = idleNanos == 0 ? int.MaxValue : 10,
             TrimPauseNanos = 20 * Units.NanosPerMilli,
@@ -100,6 +100,18 @@ internal sealed class ObjectWorld : IDisposable
 
     /// <summary>True if a start may find damaged records.</summary>
     public bool MayRefuseRecords { get; set; }
+
+    /// <summary>True if the store lends no page. Each move then writes tables, and blocks overwrite their own pages.
+    /// </summary>
+    public bool IsRoomShort
+    {
+        get;
+        init
+        {
+            field = value;
+            LimitLending();
+        }
+    }
 
     public (PgId Group, ObjectId Object) PickObject() => (
         new PgId(new PoolId(1), (uint)Prng.Below(Groups)),
@@ -321,15 +333,11 @@ internal sealed class ObjectWorld : IDisposable
             _ = slots.Add((group, obj, block / Options.BlocksPerAu));
             _ = objects.Add((group, obj));
         }
-        long pages = (slots.Count * (long)Options.BlocksPerAu) + objects.Count;
-        if (Options.WritesOnce)
-        {
-            Assert.Equal((pages + objects.Count) * Units.BlockBytes, Store.HeldBytes);
-            Assert.InRange(Store.Blobs.UsedPages, _model.Count, pages + objects.Count + Store.Onodes.PatchCount);
-            Assert.InRange(Store.Scattered.Count, 0,
-                (Store.Reservations.Slots - Store.Reservations.UnitSlots) * Options.BlocksPerAu);
-        }
-        else { Assert.Equal(pages, Store.Blobs.UsedPages); }
+        long pages = (slots.Count * (long)Options.BlocksPerAu) + (2 * objects.Count);
+        Assert.Equal(pages * Units.BlockBytes, Store.HeldBytes);
+        Assert.InRange(Store.Blobs.UsedPages, _model.Count, pages + Store.Onodes.PatchCount);
+        Assert.InRange(Store.Scattered.Count, 0,
+            (Store.Reservations.Slots - Store.Reservations.UnitSlots) * Options.BlocksPerAu);
         Assert.Equal((Store.Blobs.UsedPages + Store.Blobs.Vacancies) * Units.BlockBytes, Store.UsedBytes);
         Assert.Equal(Options.EffectiveReserveAus * Options.AuBytes, Store.ReservedBytes);
         long used = 0;
@@ -383,6 +391,7 @@ internal sealed class ObjectWorld : IDisposable
     private void Open()
     {
         Store = new ObjectStore(Reactor, Device, Records, Options);
+        LimitLending();
         Mover = new ObjectMover(Store);
         ObjectLoadResult result = Store.Load();
         Assert.True(result.Damaged == 0 || MayRefuseRecords);
@@ -390,6 +399,8 @@ internal sealed class ObjectWorld : IDisposable
         Store.Rebuild.Start();
         foreach (Entry entry in _entries) { Apply(entry); }
     }
+
+    private void LimitLending() => Store.Budget.KeptFree = IsRoomShort ? Store.Blobs.Geometry.PageCount : 0;
 
     private void Add(Entry entry)
     {

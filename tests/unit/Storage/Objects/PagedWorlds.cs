@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Fastblock.Tests.Unit.Storage.Objects;
 
-/// <summary>Makes stores that write once, and objects of certain shapes in them. Objects have 16 slots of 4
+/// <summary>Makes stores, and objects of certain shapes in them. Objects have 16 slots of 4
 /// blocks.</summary>
 internal static class PagedWorlds
 {
@@ -23,7 +23,7 @@ internal static class PagedWorlds
 
     public static ObjectWorld New(ulong seed, int objects = 2, int units = 128, long idleNanos = 0) =>
         new(seed, dataAus: units, auBytes: 4 * Units.BlockBytes, objectBytes: Blocks * Units.BlockBytes,
-            writesOnce: true, idleNanos: idleNanos)
+            idleNanos: idleNanos)
         {
             Objects = objects,
             Images = 1,

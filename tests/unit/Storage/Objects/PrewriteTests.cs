@@ -133,7 +133,7 @@ public sealed class PrewriteTests
     private static LoggedObjectWorld New(ulong seed)
     {
         LoggedObjectWorld world =
-            new LoggedObjectWorld(seed, Segments, dataBytes: 2 << 20, groups: 1) { WritesOnce = true }.Begin();
+            new LoggedObjectWorld(seed, Segments, dataBytes: 2 << 20, groups: 1).Begin();
         world.Device.GainsByPrewrites = true;
         return world;
     }

@@ -15,7 +15,7 @@ public sealed class SpaceReuseTests
     [Fact]
     public void A_unit_is_not_free_before_the_record_that_drops_it_is_durable()
     {
-        using ObjectWorld world = new(1);
+        using ObjectWorld world = new(1) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 16));
         world.CleanEverything();
         uint before = world.Store.Blobs.FreeAus;
@@ -69,7 +69,7 @@ public sealed class SpaceReuseTests
     [Fact]
     public void A_block_is_not_overwritten_at_home_under_a_read_of_its_old_contents()
     {
-        using ObjectWorld world = new(3);
+        using ObjectWorld world = new(3) { IsRoomShort = true };
         Assert.True(world.TryWrite(Group, Object, 0, 4));
         world.CleanEverything();
         Hold(world, true);
@@ -131,7 +131,7 @@ public sealed class SpaceReuseTests
     [InlineData(true)]
     public void Units_that_overwrites_have_freed_are_kept_longer_unless_the_file_system_is_short(bool isThin)
     {
-        using ObjectWorld world = new(7, writesOnce: true, idleNanos: long.MaxValue);
+        using ObjectWorld world = new(7, idleNanos: long.MaxValue);
         world.Store.Budget.IsThin = isThin;
         Assert.True(world.TryWrite(Group, Object, 0, 16));
         world.CleanEverything();
@@ -174,7 +174,7 @@ public sealed class SpaceReuseTests
     public void Discards_give_way_to_clients_unless_the_file_system_is_short(
         bool isBusy, bool isThin, int least, int most)
     {
-        using ObjectWorld world = new(9, idleNanos: isBusy ? long.MaxValue : 0);
+        using ObjectWorld world = new(9, idleNanos: isBusy ? long.MaxValue : 0) { IsRoomShort = !isThin };
         world.Store.Budget.IsThin = isThin;
         for (uint index = 0; index < 8; index++)
         {

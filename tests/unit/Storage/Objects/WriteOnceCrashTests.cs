@@ -17,17 +17,16 @@ public sealed class WriteOnceCrashTests(ITestOutputHelper output)
     private const int Tight = 1536 * 1024;
 
     [Theory]
-    [InlineData(1, Roomy, 0)]
-    [InlineData(2, Roomy, 0)]
-    [InlineData(3, Roomy, 5)]
-    [InlineData(4, 3 * 1024 * 1024, 0)]
-    [InlineData(5, 2 * 1024 * 1024, 0)]
-    [InlineData(6, Tight, 0)]
-    [InlineData(7, Tight, 5)]
-    public void Many_lives_lose_nothing(ulong seed, int dataBytes, int olderLives)
+    [InlineData(1, Roomy)]
+    [InlineData(2, Roomy)]
+    [InlineData(3, Roomy)]
+    [InlineData(4, 3 * 1024 * 1024)]
+    [InlineData(5, 2 * 1024 * 1024)]
+    [InlineData(6, Tight)]
+    [InlineData(7, Tight)]
+    public void Many_lives_lose_nothing(ulong seed, int dataBytes)
     {
         using LoggedObjectWorld world = NewWorld(seed, dataBytes);
-        world.WritesOnce = olderLives == 0;
         Assert.True(world.TryOpen());
         long placePages = 0;
         for (int life = 1; life <= 25; life++)
@@ -42,7 +41,6 @@ public sealed class WriteOnceCrashTests(ITestOutputHelper output)
             world.Crash(onlyProcess: world.Prng.Chance(200_000));
             world.Device.CutAtWrite = int.MaxValue;
             Assert.DoesNotContain(world.Fsck(), row => row.Kind == "problem");
-            world.WritesOnce = life >= olderLives;
             Assert.True(world.TryOpen());
             if (life % 2 == 0) { continue; } // the next life begins during the rebuild
             world.Check();
@@ -61,7 +59,6 @@ public sealed class WriteOnceCrashTests(ITestOutputHelper output)
     {
         using LoggedObjectWorld world = new LoggedObjectWorld(seed, segments: 48, dataBytes: 2048 * 1024)
         {
-            WritesOnce = true,
             BlocksPerObject = 32,
             Objects = 3,
             LeaderPercent = 15,
@@ -123,7 +120,7 @@ public sealed class WriteOnceCrashTests(ITestOutputHelper output)
     }
 
     private static LoggedObjectWorld NewWorld(ulong seed, int dataBytes) =>
-        new(seed, dataBytes: dataBytes) { WritesOnce = true, BlocksPerObject = 64, Objects = 3, LeaderPercent = 15 };
+        new(seed, dataBytes: dataBytes) { BlocksPerObject = 64, Objects = 3, LeaderPercent = 15 };
 
     /// <summary>A life that ends with its <paramref name="n"/>th write, and a next one that writes at once.</summary>
     /// <returns>False = it had fewer writes.</returns>

@@ -20,7 +20,7 @@ public sealed class WriteOnceFsckTests : IDisposable
     private const int BlocksPerUnit = 2;
 
     private readonly LoggedObjectWorld _world =
-        new(3, dataBytes: 6 * 1024 * 1024) { WritesOnce = true, BlocksPerObject = Blocks, Objects = 3 };
+        new(3, dataBytes: 6 * 1024 * 1024) { BlocksPerObject = Blocks, Objects = 3 };
 
     private readonly List<Stored> _objects = [];
 

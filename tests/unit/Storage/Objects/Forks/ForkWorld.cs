@@ -22,11 +22,10 @@ internal sealed class ForkWorld : IDisposable
 
     private ulong _index;
 
-    public ForkWorld(ulong seed, bool writesOnce, int objects = 6, int segments = 10, int dataKiB = 4096)
+    public ForkWorld(ulong seed, int objects = 6, int segments = 10, int dataKiB = 4096)
     {
         Snapshots = new HistoryWorld(new LoggedObjectWorld(seed, segments, dataKiB * 1024, groups: 2)
         {
-            WritesOnce = writesOnce,
             BlocksPerObject = 40,
             Objects = objects,
             IsBusy = seed % 4 < 2,
@@ -61,7 +60,7 @@ internal sealed class ForkWorld : IDisposable
             (uint index, int first) = ((uint)prng.Below(Shard.Objects), prng.Below(Shard.BlocksPerObject - 6));
             if (i % 8 == 7) { Shard.Discard(0, index, first, 6); }
             else { _ = Shard.Write(0, index, first, 1 + prng.Below(6)); }
-            if (Shard.WritesOnce && i % 16 == 9) { _ = Snapshots.Take(); }
+            if (i % 16 == 9) { _ = Snapshots.Take(); }
             if (i % 4 == 3) { Shard.Settle(); }
         }
         Shard.Settle();

@@ -40,12 +40,10 @@ public sealed class ObjectForkTests
     public void A_defect_is_noticed(string kind, string complaint) =>
         Defect.MustBeNoticed(Enum.Parse<SabotageKind>(kind), complaint, () => CutAt(1, 1_000_000));
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Objects_at_home_fork_without_the_data_region(bool writesOnce)
+    [Fact]
+    public void Objects_at_home_fork_without_the_data_region()
     {
-        using ForkWorld world = AtHome(writesOnce);
+        using ForkWorld world = AtHome();
         long used = world.Store.UsedBytesOf(Parent);
         int requests = 0;
         world.Shard.Device.Fails = (kind, offset, _) =>
@@ -62,7 +60,7 @@ public sealed class ObjectForkTests
     [Fact]
     public void Many_objects_are_renamed_in_short_steps()
     {
-        using ForkWorld world = new(1, writesOnce: true, segments: 100);
+        using ForkWorld world = new(1, segments: 100);
         MarkLost(world, 4096);
         int writes = world.Shard.Device.Writes;
         ReactorTask<Errno> rename = world.NewFork().RenameAsync();
@@ -82,7 +80,7 @@ public sealed class ObjectForkTests
     public void A_log_that_closes_during_the_renaming_is_sound()
     {
         const int Objects = 8192;
-        using ForkWorld world = new(1, writesOnce: true, segments: 200);
+        using ForkWorld world = new(1, segments: 200);
         MarkLost(world, Objects);
         ReactorTask<Errno> rename = world.NewFork().RenameAsync();
         world.Shard.RunUntil(() => world.Store.HasGroup(Child));
@@ -98,7 +96,7 @@ public sealed class ObjectForkTests
     public void Each_object_has_one_name_after_every_write_to_a_full_log()
     {
         const int Objects = 1500;
-        using ForkWorld world = new(2, writesOnce: true);
+        using ForkWorld world = new(2);
         MarkLost(world, Objects);
         world.Shard.OnLoaded = () =>
         {
@@ -122,7 +120,7 @@ public sealed class ObjectForkTests
     [InlineData(false)]
     public void A_start_between_two_histories_still_counts_and_trims_both(bool resumesEarly)
     {
-        using ForkWorld world = AtHome(writesOnce: true);
+        using ForkWorld world = AtHome();
         world.Record();
         Assert.True(world.Store.TryBeginBusy(KeyOf(GivenFrom(0)), out _));
         world.NewFork().RenameAsync().Forget();
@@ -140,7 +138,7 @@ public sealed class ObjectForkTests
     [InlineData(false)]
     public void A_read_that_has_begun_gets_the_objects_contents(bool ofSnapshot)
     {
-        using ForkWorld world = AtHome(writesOnce: true);
+        using ForkWorld world = AtHome();
         world.Restart();
         Assert.Equal(Errno.None, world.Shard.Run(world.Store.Rebuild.WaitAsync()));
         uint index = WithTables(world);
@@ -160,7 +158,7 @@ public sealed class ObjectForkTests
     [Fact]
     public unsafe void The_rebuild_gives_up_lost_tables_under_the_new_name()
     {
-        using ForkWorld world = AtHome(writesOnce: true);
+        using ForkWorld world = AtHome();
         ObjectKey key = KeyOf(WithTables(world));
         Onode* onode = world.Store.History.Find(key);
         foreach (uint page in (uint[])[onode->Places.Page, onode->History->Stored.Root.Page])
@@ -179,12 +177,10 @@ public sealed class ObjectForkTests
         world.Store.CheckInvariants();
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_full_device_forks(bool writesOnce)
+    [Fact]
+    public void A_full_device_forks()
     {
-        using ForkWorld world = new(1, writesOnce, objects: 8, dataKiB: 768);
+        using ForkWorld world = new(1, objects: 8, dataKiB: 768);
         for (int i = 0; i < 2000 && world.Store.FreeBytes >= 2 * Units.BlockBytes; i++)
         {
             _ = world.Shard.TryWrite(0, (uint)i % 8, i / 8 % 20 * 2, 1);
@@ -203,7 +199,7 @@ public sealed class ObjectForkTests
     [Fact]
     public void An_incomplete_child_gets_only_the_objects_at_home()
     {
-        using ForkWorld world = AtHome(writesOnce: true);
+        using ForkWorld world = AtHome();
         (uint changed, uint other) = (GivenFrom(0), GivenFrom(GivenFrom(0) + 1));
         ulong version = world.Store.VersionOf(Parent, Obj(other));
         _ = world.Shard.Write(0, changed, 0, 1);
@@ -218,7 +214,7 @@ public sealed class ObjectForkTests
     [Fact]
     public void A_canceled_fork_renames_nothing_more()
     {
-        using ForkWorld world = AtHome(writesOnce: false);
+        using ForkWorld world = AtHome();
         ObjectFork fork = world.NewFork();
         ReactorTask<Errno> rename = fork.RenameAsync();
         fork.Cancel();
@@ -229,7 +225,7 @@ public sealed class ObjectForkTests
     [Fact]
     public void Fsck_finds_objects_that_a_finished_fork_has_left()
     {
-        using ForkWorld world = AtHome(writesOnce: true);
+        using ForkWorld world = AtHome();
         world.Record(isFinished: true);
         world.Shard.Settle();
         List<InspectRow> problems = ProblemsOf(world);
@@ -240,7 +236,7 @@ public sealed class ObjectForkTests
     [Fact]
     public unsafe void Fsck_finds_a_bad_checksum_page_of_a_child_without_a_log()
     {
-        using ForkWorld world = AtHome(writesOnce: true);
+        using ForkWorld world = AtHome();
         uint page = world.Store.History.Find(KeyOf(WithTables(world)))->Crcs.Page;
         world.Shard.Device.Media[world.Shard.OffsetOf(new(world.Store.Blobs.Geometry.AddressOfPage(page)))] ^= 1;
         Assert.Equal(Errno.None, world.Shard.Log!.TryAppendRemove(Child, null, out _));
@@ -249,17 +245,23 @@ public sealed class ObjectForkTests
         Assert.Contains(ProblemsOf(world), row => row.Fields.Contains(("cause", "checksum_page")));
     }
 
+    /// <summary>Releases that wrote twice moved the child's block into the page that its parent's entry names.
+    /// </summary>
     [Fact]
-    public void Fsck_lets_the_child_overwrite_a_payload_of_its_parent_in_the_older_format()
+    public void Fsck_accepts_an_overwritten_payload_of_an_object_that_was_given_away()
     {
-        using ForkWorld world = new(1, writesOnce: false);
-        Assert.NotEqual(default, world.Shard.Write(0, GivenFrom(0), 0, 2));
+        using ForkWorld world = new(1);
+        LogLocation place = world.Shard.Write(0, GivenFrom(0), 0, 1);
+        Assert.NotEqual(default, place);
         world.Shard.Settle();
         world.Split();
-        _ = world.Shard.Write(1, GivenFrom(0), 1, 1);
+        _ = world.Shard.Write(1, GivenFrom(0), 0, 1);
         world.Snapshots.MoveHome();
-        world.Restart();
-        world.Snapshots.Check();
+        world.Shard.Crash(onlyProcess: false);
+        world.Shard.Device.Media[world.Shard.OffsetOf(place)] ^= 1;
+        Assert.True(world.Shard.TryOpen());
+        Assert.True(world.Shard.Log!.TryGetPayloadAt(Parent, 1, out _));
+        Assert.Empty(ProblemsOf(world));
     }
 
     private static List<InspectRow> ProblemsOf(ForkWorld world)
@@ -272,12 +274,12 @@ public sealed class ObjectForkTests
     /// <returns>False if the split has fewer than <paramref name="n"/> writes.</returns>
     private static bool CutAt(ulong seed, int n)
     {
-        using ForkWorld world = new(seed, writesOnce: seed % 3 != 0) { ResumesEarly = n % 2 == 0 };
+        using ForkWorld world = new(seed) { ResumesEarly = n % 2 == 0 };
         world.Work(64);
         _ = world.Shard.Write(0, GivenFrom(0), 2, 3);
         world.Shard.Settle();
         _ = world.Shard.Write(0, GivenFrom(0), 34, 6);
-        if (world.Shard.WritesOnce) { world.Snapshots.Remove(world.Snapshots.Live[1]); }
+        world.Snapshots.Remove(world.Snapshots.Live[1]);
         if (seed != 1) { world.Shard.Log!.CleanOnce(); }
         world.Shard.Device.CutAtWrite = world.Shard.Device.Writes + n;
         world.Split();
@@ -298,9 +300,9 @@ public sealed class ObjectForkTests
         world.CheckTrimmed();
     }
 
-    private static ForkWorld AtHome(bool writesOnce)
+    private static ForkWorld AtHome()
     {
-        ForkWorld world = new(1, writesOnce);
+        ForkWorld world = new(1);
         world.Work(96);
         world.Snapshots.MoveHome();
         world.Shard.Iterate(500);

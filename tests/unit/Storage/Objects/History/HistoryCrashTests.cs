@@ -85,7 +85,6 @@ public sealed class HistoryCrashTests(ITestOutputHelper output)
     private static HistoryWorld NewWorld(ulong seed, int dataBytes, int groups) => new(
         new LoggedObjectWorld(seed, dataBytes: dataBytes, groups: groups)
         {
-            WritesOnce = true,
             BlocksPerObject = 64,
             Objects = 2,
             HasEqualCrcs = seed % 5 == 0,

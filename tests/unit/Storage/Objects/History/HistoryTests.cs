@@ -405,7 +405,6 @@ public sealed class HistoryTests
         const int Objects = 40;
         using HistoryWorld world = new(new LoggedObjectWorld(12, segments: 24, dataBytes: 8 << 20, groups: 1)
         {
-            WritesOnce = true,
             Objects = Objects,
             IsBusy = true,
         }.Begin());
@@ -482,7 +481,6 @@ public sealed class HistoryTests
     {
         HistoryWorld world = new(new LoggedObjectWorld(seed, segments: 24, dataBytes: dataBytes, groups: 1)
         {
-            WritesOnce = true,
             BlocksPerObject = Blocks,
             Objects = 1,
             SheetRows = sheetRows,
