@@ -36,7 +36,8 @@ internal sealed record BackupMember(CopyImage Source, long TakenMillis, BlockRun
             .Select(one => new ManifestAncestor { SizeBytes = one.SizeBytes, WrappedKey = one.WrappedKey }));
         SnapshotStatus? since = await job.Images.SnapshotAsync(job.Series.Base, id);
         if (Sabotage.Is(SabotageKind.UnsafeBaseUsed)) { since?.UnsafeBase = false; }
-        return new BackupMember(source, snapshot.CreatedMs, since is null ? null : source.ChangesSince(since), record);
+        BlockRuns? changes = since is null ? null : source.ChangesSince(since);
+        return new BackupMember(source, snapshot.CreatedMs, changes, record);
     }
 
     public async ReactorTask<bool> HasChangedAsync() =>

@@ -28,10 +28,13 @@ internal sealed class BusyHostPace(Reactor reactor, long bytesPerSecond, int cor
     /// <summary>Waits until the bytes may be copied.</summary>
     public ReactorTask PayAsync(long bytes)
     {
-        if (bytesPerSecond > 0 && reactor.NowNanos - _last.Nanos is >= WindowNanos and long nanos)
+        long nanos = reactor.NowNanos - _last.Nanos;
+        if (bytesPerSecond > 0 && nanos >= WindowNanos)
         {
             double? spare = spareSeconds();
-            IsBusy = (spare - _last.Spare) * Units.NanosPerSecond / nanos < _neededCores * (IsBusy ? Hysteresis : 1);
+            double? spareCores = (spare - _last.Spare) * Units.NanosPerSecond / nanos;
+            double neededCores = IsBusy ? _neededCores * Hysteresis : _neededCores;
+            IsBusy = spareCores < neededCores; // false if the spare time is unknown
             _last = (reactor.NowNanos, spare);
         }
         if (!IsBusy) { return ReactorTask.Completed; }

@@ -16,7 +16,7 @@ internal sealed class Job(WorkerContext context, JobOrder order)
 
     public WorkerContext Context => context;
 
-    /// <summary>As of the last step.</summary>
+    /// <summary>The monitors' description of the job and its series, as of the last step.</summary>
     public JobOrder Order { get; private set; } = order;
 
     public SeriesRecord Series => Order.Series;
@@ -28,7 +28,8 @@ internal sealed class Job(WorkerContext context, JobOrder order)
     public WorkMeter Meter =>
         field ??= new(context.Reactor) { DefaultPace = context.BusyHost is null ? null : PayAsync };
 
-    /// <summary>The repository's last move as of the grant, and so that of the place which this job uses.</summary>
+    /// <summary>The revision of the repository's last move when the job was granted. The job keeps using the place
+    /// that the repository had then.</summary>
     public ulong RepoMove => _granted.Repo.Moved;
 
     /// <summary>True if no job has looked for the series' files in that place.</summary>
@@ -68,7 +69,7 @@ internal sealed class Job(WorkerContext context, JobOrder order)
     /// <summary>Makes a step, and waits for the map that shows it. An empty step only renews the order.</summary>
     public async ReactorTask StepAsync(JobStepRequest step)
     {
-        Meter.Advance(0);
+        Meter.Advance(0); // throws if the job was stopped
         Order = (await context.Calls.AskAsync(RequestOf(step), "the monitors")).JobOrder;
         MonSkewMillis = Order.NowMs - context.Reactor.Clock.WallMillis;
         await CatchUpAsync();
@@ -81,7 +82,7 @@ internal sealed class Job(WorkerContext context, JobOrder order)
         _ = await context.Calls.AskAsync(RequestOf(new() { Done = done }), "the monitors");
     }
 
-    /// <param name="images">Of a standby; the monitors know those of a primary.</param>
+    /// <param name="images">The images of a standby. Empty for a primary, whose images the monitors know.</param>
     /// <returns>The id of the snapshots.</returns>
     public async ReactorTask<ulong> TakeSnapshotsAsync(IEnumerable<ulong> images)
     {
@@ -92,6 +93,7 @@ internal sealed class Job(WorkerContext context, JobOrder order)
         return reply.SnapshotListResult.Id;
     }
 
+    /// <summary>Waits for the newest cluster map.</summary>
     public async ReactorTask CatchUpAsync()
     {
         if (await context.Mon.CatchUpAsync(context.TimeoutNanos) is ControlStatus.StatusOk) { return; }
@@ -106,6 +108,7 @@ internal sealed class Job(WorkerContext context, JobOrder order)
         _ => $"clean-up of {Order.Name} in '{Order.Repo.Name}'",
     };
 
+    /// <summary>Charges copied bytes to the low rate of a busy host, unless the job must hurry.</summary>
     private ReactorTask PayAsync(long bytes)
     {
         bool mustHurry = JobDeadline.MustHurry(_granted, Meter, NowMillis) || IsAwaited;

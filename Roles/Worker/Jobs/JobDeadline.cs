@@ -11,16 +11,17 @@ internal static class JobDeadline
     public static bool MustHurry(JobOrder order, WorkMeter meter, long nowMillis)
     {
         SeriesRecord series = order.Series;
-        // The guests may be stopped meanwhile.
+        // The guests may be stopped while a change of sides waits for this job.
         if (series.Role is not SeriesRole.Primary) { return true; }
         bool verifies = order.Kind is JobKind.Verify;
         long period = (verifies ? order.Rules?.VerifyMs : order.Rules?.EveryMs) ?? 0;
         if (period == 0) { return false; }
         long last = (verifies ? series.State?.VerifiedMs : series.State?.ProtectedMs) ?? 0;
-        // Health warns after two periods.
+        // Health warns after two periods, so the deadline is half a period before that.
         long deadline = (last == 0 ? series.CreatedMs : last) + period + (period / 2);
         if (nowMillis >= deadline) { return true; }
-        double usedTime = (double)(nowMillis - order.NowMs) / (deadline - order.NowMs);
-        return meter.DoneBytes < usedTime * meter.TotalBytes;
+        // The job is behind if it has done a smaller share of its bytes than it has used of its time.
+        double usedShare = (double)(nowMillis - order.NowMs) / (deadline - order.NowMs);
+        return meter.DoneBytes < usedShare * meter.TotalBytes;
     }
 }

@@ -15,15 +15,23 @@ internal sealed class JobImages(WorkerContext context)
     private readonly CopyImages _open =
         new(context.Links, context.Description, context.TimeoutNanos) { Limit = "in time" };
 
-    public (ImageInfo Image, PoolInfo Pool) Find(ulong id) =>
-        context.Mon.Map.TryGetImage(new ImageId(id), out ImageInfo? image) && image.IsNamed
-        && context.Mon.Map.TryGetPool(image.Pool, out PoolInfo? pool) ? (image, pool)
-            : throw new OperatorException(ExitCode.NotFound, $"the image with id {id} was removed");
+    public (ImageInfo Image, PoolInfo Pool) Find(ulong id)
+    {
+        ClusterMap map = context.Mon.Map;
+        if (!map.TryGetImage(new ImageId(id), out ImageInfo? image) || !image.IsNamed
+            || !map.TryGetPool(image.Pool, out PoolInfo? pool))
+        {
+            throw new OperatorException(ExitCode.NotFound, $"the image with id {id} was removed");
+        }
+        return (image, pool);
+    }
 
     /// <returns>Null if these snapshots do not include the image.</returns>
-    public async ReactorTask<SnapshotStatus?> SnapshotAsync(HeldSnapshots? held, ulong image) =>
-        held is null || !held.Images.Contains(image) ? null
-            : (await new SnapshotAdmin(context.Calls).RequireListAsync(new() { Image = image, Id = held.Id }))[0];
+    public async ReactorTask<SnapshotStatus?> SnapshotAsync(HeldSnapshots? held, ulong image)
+    {
+        if (held is null || !held.Images.Contains(image)) { return null; }
+        return (await new SnapshotAdmin(context.Calls).RequireListAsync(new() { Image = image, Id = held.Id }))[0];
+    }
 
     public ReactorTask<CopyImage> ReadAsync(SnapshotRecord snapshot) => OpenAsync(snapshot.Image, snapshot, 0);
 

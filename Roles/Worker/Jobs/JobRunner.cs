@@ -10,7 +10,9 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Worker.Jobs;
 
-/// <summary>Asks the monitors for jobs, and runs them. It keeps no state that a restart would miss.</summary>
+/// <summary>Asks the monitors for jobs, and runs them. It keeps no state that a restart would miss.
+///
+/// Invariant: a job is listed, and so reported in each poll, from its grant until it has closed its images.</summary>
 internal sealed class JobRunner(WorkerContext context)
 {
     private const int MaxTroubleChars = 500;
@@ -38,7 +40,8 @@ internal sealed class JobRunner(WorkerContext context)
         _repos.Close();
         long deadline = context.Reactor.NowNanos + StopNanos;
         while (_jobs.Count > 0 && context.Reactor.NowNanos < deadline) { await context.Reactor.Delay(StopNanos / 100); }
-        _ = await context.Calls.Within(StopNanos).TryAsync(PollOf(0, []));
+        // A last poll that lists no job gives them all back.
+        _ = await context.Calls.Within(StopNanos).TryAsync(PollOf(maxJobs: 0, jobs: []));
     }
 
     private async ReactorTask PollAsync()
@@ -74,6 +77,8 @@ internal sealed class JobRunner(WorkerContext context)
         },
     };
 
+    /// <summary>Starts the granted jobs, stops the withdrawn ones, and writes the descriptions that are asked for.
+    /// </summary>
     private void Follow(WorkPollResult result)
     {
         List<Job> added = [.. result.Jobs.Select(order => new Job(context, order))];
@@ -99,22 +104,25 @@ internal sealed class JobRunner(WorkerContext context)
         try
         {
             await job.CatchUpAsync();
-            await _repos.UseAsync(job.Order.Repo, job.Order.Rules, repo => job.Order.Kind switch
-            {
-                JobKind.Backup => new BackupJob(job, repo).RunAsync(),
-                JobKind.Verify => VerifyJob.RunAsync(job, repo.Repo),
-                JobKind.Tidy => OwnFolder.TidyAsync(job, repo.Repo),
-                JobKind.Mirror => new MirrorJob(job, repo.Repo).RunAsync(),
-                _ => throw new OperatorException(ExitCode.Failed, $"the worker on {context.Host} needs an upgrade"),
-            });
+            await _repos.UseAsync(job.Order.Repo, job.Order.Rules, repo => WorkAsync(job, repo));
             Counters.Done++;
         }
         catch (OperatorException error) { await ReportAsync(job, error); }
         await job.Images.CloseAsync();
-        _jobs.Remove(job);
+        bool wasListed = _jobs.Remove(job);
+        Invariant.Require(wasListed);
         Counters.Running = _jobs.Count;
         Wake();
     }
+
+    private ReactorTask WorkAsync(Job job, OpenRepo repo) => job.Order.Kind switch
+    {
+        JobKind.Backup => new BackupJob(job, repo).RunAsync(),
+        JobKind.Verify => VerifyJob.RunAsync(job, repo.Repo),
+        JobKind.Tidy => OwnFolder.TidyAsync(job, repo.Repo),
+        JobKind.Mirror => new MirrorJob(job, repo.Repo).RunAsync(),
+        _ => throw new OperatorException(ExitCode.Failed, $"the worker on {context.Host} needs an upgrade"),
+    };
 
     private async ReactorTask ReportAsync(Job job, OperatorException error)
     {

@@ -40,7 +40,7 @@ internal sealed class KnownStandbys
         if (_reports.Find(one => one.Site.Cluster == site.Cluster).Report is { } report)
         {
             described.AppliedMs = report.AppliedMs;
-            // One that had the newest backup has missed none, however long the primary has paused since.
+            // A standby with the newest backup has missed none, however long the primary has paused since.
             bool wasCurrent = report.AppliedMs > 0 && report.AppliedMs >= before.BackupMs;
             described.SinceMs = wasCurrent ? takenMillis : Math.Max(report.SinceMs, beganMillis);
             described.Trouble = report.Trouble;

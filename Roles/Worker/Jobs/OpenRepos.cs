@@ -9,7 +9,9 @@ using Fastblock.Roles.Shared.Errors;
 namespace Fastblock.Roles.Worker.Jobs;
 
 /// <summary>Shares the connections to a repository, and its probe, between jobs. An unchanged image thus costs one
-/// request, and no snapshot is taken for a repository that is away.</summary>
+/// request, and no snapshot is taken for a repository that is away.
+///
+/// Invariant: each record is open at most once, and stays open while a job uses it, unless the worker stops.</summary>
 internal sealed class OpenRepos(WorkerContext context)
 {
     private readonly List<OpenRepo> _open = [];
@@ -25,7 +27,11 @@ internal sealed class OpenRepos(WorkerContext context)
             await ProbeAsync(open, rules);
             await job(open);
         }
-        finally { open.Users--; }
+        finally
+        {
+            Invariant.Require(open.Users > 0);
+            open.Users--;
+        }
     }
 
     /// <summary>Makes the next job probe the repository.</summary>
@@ -45,9 +51,11 @@ internal sealed class OpenRepos(WorkerContext context)
 
     private async ReactorTask ProbeAsync(OpenRepo open, PlanRules? rules)
     {
-        // A new standby must be noticed within a period, or it would count as late.
-        long age = context.Reactor.NowNanos - (open.TrustedUntilNanos - context.ProbeNanos);
-        if (age < context.ProbeNanos && !(age / Units.NanosPerMilli >= rules?.EveryMs)) { return; }
+        long probedNanos = open.TrustedUntilNanos - context.ProbeNanos;
+        long age = context.Reactor.NowNanos - probedNanos;
+        // The probe also finds new standbys. One must be noticed within the plan's period, or it would count as late.
+        bool isPeriodOver = rules is not null && age / Units.NanosPerMilli >= rules.EveryMs;
+        if (age < context.ProbeNanos && !isPeriodOver) { return; }
         await RepoIdentity.RequireAsync(open.Repo, writes: true);
         open.Mirrored = await StandbyMarkers.LineagesAsync(open.Repo);
         open.TrustedUntilNanos = context.Reactor.NowNanos + context.ProbeNanos;
@@ -63,8 +71,10 @@ internal sealed class OpenRepos(WorkerContext context)
         {
             throw new OperatorException(ExitCode.WrongState, $"repository '{record.Name}' was replaced");
         }
+        // Another job may have opened it while this one waited for the monitors.
         if (Find(record) is { } other) { return other; }
-        _open.Add(new(new Repository(context.Reactor, context.OpenStore(access), access, context.Repos), record));
-        return _open[^1];
+        OpenRepo open = new(new Repository(context.Reactor, context.OpenStore(access), access, context.Repos), record);
+        _open.Add(open);
+        return open;
     }
 }

@@ -16,7 +16,9 @@ internal static class SeriesSummary
     public static void Write(SeriesState state, SeriesHead head, SeriesFiles listing, Garbage garbage)
     {
         List<CatalogEntry> listed = head.Listed;
-        (state.Catalog, state.Backups, state.Rules) = ($"{head.File}", (uint)listed.Count, head.Catalog.Rules);
+        state.Catalog = $"{head.File}";
+        state.Backups = (uint)listed.Count;
+        state.Rules = head.Catalog.Rules;
         // Each job deletes one old catalog. If they pile up, the store refuses deletions, and the garbage will stay.
         bool isStuck = garbage.Files.Count(file => file.Kind == RepoFileKind.Catalog) > MostOldCatalogs;
         long garbageBytes = garbage.Files.Sum(listing.SizeOf);

@@ -25,10 +25,18 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
     /// <summary>The descriptions of followed clusters, with the names of their files.</summary>
     private readonly Dictionary<ulong, (string File, SiteView View)> _others = []; // looked up only
 
+    /// <summary>This cluster's description, as last fetched from the monitors.</summary>
     private SiteDescription _own = new();
     private ByteString _hash = ByteString.Empty;
+
+    /// <summary>The hash of the description for which the repository was last brought up to date; null = none.
+    /// </summary>
     private ByteString? _storedHash;
-    private long _dueNanos, _checkDueNanos;
+
+    /// <summary>The time at which an unchanged description is read back.</summary>
+    private long _checkDueNanos;
+
+    private long _dueNanos;
     private bool _isRunning;
 
     public RepoRecord Record => record;
@@ -53,15 +61,16 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
             await StoreIfNeededAsync();
             if (record.Followed.Count > 0) { await repos.UseAsync(record, rules: null, FollowAsync); }
         }
-        catch (OperatorException error) when (error is StoreException || error.Code is not
-            (ExitCode.Timeout or ExitCode.NoConnection))
+        catch (StoreException error)
         {
             trouble = error.Message;
-            if (error is StoreException) { repos.Doubt(record); }
+            repos.Doubt(record);
         }
-        catch (OperatorException)
+        catch (OperatorException error)
         {
-            trouble = Status?.Trouble ?? ""; // the monitors are away, which says nothing of the repository
+            // If the monitors are away, nothing new is known about the repository.
+            bool monsAreAway = error.Code is ExitCode.Timeout or ExitCode.NoConnection;
+            trouble = monsAreAway ? Status?.Trouble ?? "" : error.Message;
         }
         Status = new SiteStatus { Repo = record.Id, Trouble = trouble };
         _dueNanos = context.Reactor.NowNanos + Math.Max(context.DescribeNanos, _own.CalculateSize() * NanosPerByte);
@@ -118,18 +127,21 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
     {
         SiteFiles files = await SiteFiles.ListAsync(repo, OwnSite);
         bool isMirror = _own.Series.Any(series => series.Repo == record.Id);
+        // A repository that this cluster has never used gets no description.
         if (files.Head is null && !hasBackups && !isMirror) { return; }
         await FetchAsync(); // it must be newer than all listed files, which it replaces
         try
         {
             SiteDescription? stored = await files.ReadHeadAsync();
-            stored?.TakenMs = _own.TakenMs;
+            stored?.TakenMs = _own.TakenMs; // a newer time alone is no change
             if (_own.Equals(stored)) { return; }
         }
         catch (DamageException) { } // it is written anew
         await files.ReplaceAsync(_own);
     }
 
+    /// <summary>Adds a standby for each new volume of the followed pools. It tries all, and then throws the first
+    /// obstacle.</summary>
     private async ReactorTask FollowAsync(OpenRepo open)
     {
         HashSet<ulong> known = [.. _own.Series.Where(one => one.Repo == record.Id).Select(one => one.Lineage)];
@@ -147,7 +159,8 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
         if (obstacle is not null) { throw new OperatorException(ExitCode.WrongState, obstacle); }
     }
 
-    /// <summary>Only an administrator may make the pool for its standbys.</summary>
+    /// <summary>Looks for a pool that the primary backs up, but this cluster does not follow. Only an administrator may
+    /// make the pool for its standbys.</summary>
     private string? WhyPoolIsLeft(Repository repo, SiteView primary)
     {
         HashSet<string> followed =
@@ -164,7 +177,7 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
     {
         MirrorChangeRequest request = volume.ToRequest(record.Id);
         string? taken = volume.WhyNotIn(context.Mon.Map);
-        // The names may be those of its own standbys, if a command has just added it.
+        // A taken name may belong to the volume's own standby, which a command has just added. The monitors can tell.
         request.CheckOnly = taken is not null;
         ControlReply reply = await context.Calls.TryAsync(new() { MirrorChange = request });
         if (reply.Status is ControlStatus.StatusExists) { return null; }
@@ -180,8 +193,11 @@ internal sealed class SiteKeeper(WorkerContext context, OpenRepos repos, RepoRec
         {
             return known.View;
         }
-        SiteView view = await SiteFiles.ReadAsync(repo, site) ?? throw new OperatorException(ExitCode.NotFound,
-            $"new volumes of pool {pool.Name} are not mirrored, since it has no description of cluster {cluster}");
+        if (await SiteFiles.ReadAsync(repo, site) is not { } view)
+        {
+            throw new OperatorException(ExitCode.NotFound,
+                $"new volumes of pool {pool.Name} are not mirrored, since it has no description of cluster {cluster}");
+        }
         _others[site] = (file, view);
         return view;
     }

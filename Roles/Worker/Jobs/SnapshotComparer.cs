@@ -13,7 +13,7 @@ namespace Fastblock.Roles.Worker.Jobs;
 
 /// <summary>Compares an image of a backup with the snapshot that it should equal. It uses the frames that a
 /// verification downloads anyway, and passes over damaged ones.</summary>
-/// <param name="entry">Of the backup; gets the damage that the comparison meets.</param>
+/// <param name="entry">The backup's entry in the catalog. It gets the damage that the comparison meets.</param>
 internal sealed class SnapshotComparer(SavedImage backup, CatalogEntry entry, ImagePort snapshot, WorkMeter meter)
 {
     private const int FramesAtOnce = 4;
@@ -31,6 +31,7 @@ internal sealed class SnapshotComparer(SavedImage backup, CatalogEntry entry, Im
     {
         ImageZone zone = new(backup.Repo.Options, number, backup.SizeBytes);
         BlockSet? stored = Differs ? null : await zone.BlocksAsync(_stored);
+        // Nothing is left to compare if a difference is known, or if both sides hold only zeros.
         if (Differs || (stored is null && backup.TableOf(number) is null))
         {
             return await verifier.CheckAsync(backup.Record.Member, number, from);
@@ -39,11 +40,15 @@ internal sealed class SnapshotComparer(SavedImage backup, CatalogEntry entry, Im
         ZoneView view = await backup.ViewAsync(number);
         BlockSet filled = FilledSince(view, port);
         ZonePlace? next = await verifier.CheckAsync(backup.Record.Member, number, from, (layer, frames) =>
-            view.Layers.Find(one => one.Layer.Ref.Equals(layer)).Visible?.Without(filled) is { } visible
-                ? Pipeline.RunAsync(frames, FramesAtOnce, frame => CompareAsync(port, frame.Plain,
-                    [.. frame.Frame.PartsIn(visible)]))
-                : ReactorTask.Completed);
-        // The verifier leaves out layers that an earlier slice has passed, or that are newer than the first.
+        {
+            // The verifier also reads the layers of other backups, which this one does not show.
+            BlockSet? visible = view.Layers.Find(one => one.Layer.Ref.Equals(layer)).Visible?.Without(filled);
+            if (visible is null) { return ReactorTask.Completed; }
+            return Pipeline.RunAsync(frames, FramesAtOnce,
+                frame => CompareAsync(port, frame.Plain, [.. frame.Frame.PartsIn(visible)]));
+        });
+        // The verifier may not have met this damage: it leaves out the layers that an earlier slice has passed, and
+        // those that the zone has gained since the first slice.
         if (view.Damage is not null) { DamagedRanges.Add(entry, backup.Record.Member, zone.Offset, zone.End); }
         if (stored is null || next is not null) { return next; }
 
@@ -63,7 +68,8 @@ internal sealed class SnapshotComparer(SavedImage backup, CatalogEntry entry, Im
     /// <summary>Returns the blocks that a late Fill has copied from an ancestor. They have another key now.</summary>
     private static BlockSet FilledSince(ZoneView view, ZonePort port)
     {
-        (BlockSet filled, BlockSet nearer) = (port.Zone.None(), port.Zone.None());
+        BlockSet filled = port.Zone.None();
+        BlockSet nearer = port.Zone.None();
         foreach ((BlockSet saved, BlockSet present) in view.Origins.Zip(port.Origins))
         {
             filled.Add(saved.And(nearer));
@@ -74,10 +80,11 @@ internal sealed class SnapshotComparer(SavedImage backup, CatalogEntry entry, Im
 
     private async ReactorTask CompareAsync(ZonePort port, ReadOnlyMemory<byte> plain, (BlockRun Run, int Place)[] parts)
     {
-        (byte[] local, int at) = (ArrayPool<byte>.Shared.Rent(plain.Length), 0);
+        byte[] local = ArrayPool<byte>.Shared.Rent(plain.Length);
         // Where the cluster has lost blocks, the backup is the better copy, and its verification must go on.
         try { await port.ReadAsync(Array.ConvertAll(parts, part => part.Run), local); }
         catch (OperatorException error) when (error.Code == ExitCode.Failed) { return; }
+        int at = 0;
         foreach ((BlockRun run, int place) in parts)
         {
             Differs |= !plain.Span[place..].StartsWith(local.AsSpan(at, port.Zone.RangeOf(run).Bytes));

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Backups;
+using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Worker.Jobs;
@@ -26,21 +27,31 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
         bool isComplete = await CheckSliceAsync(cursor);
         job.Context.Counters.DownloadedBytes += _verifier.DownloadedBytes;
 
+        // The renewed order has no base if a recovery may have changed it. That would explain a difference.
         await job.StepAsync(new JobStepRequest());
-        if (_differs && job.Series.Base is not null) { MarkDiffering(); } // a recovery would explain the difference
-        if (isComplete) { (state.VerifiedMs, state.Verifying) = (cursor.BeganMs, null); }
+        if (_differs && job.Series.Base is not null) { MarkDiffering(); }
+        if (isComplete)
+        {
+            state.VerifiedMs = cursor.BeganMs;
+            state.Verifying = null;
+        }
         await folder.CommitAsync(new JobDone(), mustSweep: isComplete);
     }
 
     /// <returns>False if the time was up before the last zone.</returns>
     private async ReactorTask<bool> CheckSliceAsync(VerifyCursor cursor)
     {
-        long millis = Math.Min(job.Context.SliceNanos / Units.NanosPerMilli,
-            job.Order.Rules?.EveryMs / 2 ?? long.MaxValue);
+        // The series gets no backup during a slice, so that takes at most half a period.
+        long halfPeriod = job.Order.Rules is { } rules ? rules.EveryMs / 2 : long.MaxValue;
+        long millis = Math.Min(job.Context.SliceNanos / Units.NanosPerMilli, halfPeriod);
         foreach ((ulong member, long sizeBytes) in _verifier.Members.Where(one => one.Key >= cursor.Member))
         {
-            if (cursor.Member != member) { (cursor.Zone, cursor.Turn, cursor.Block, cursor.LastTurn) = (0, 0, 0, 0); }
-            cursor.Member = member;
+            if (cursor.Member != member)
+            {
+                cursor.Member = member;
+                cursor.Zone = 0;
+                (cursor.Turn, cursor.Block, cursor.LastTurn) = default(ZonePlace);
+            }
             SnapshotComparer? comparer = await ComparerOfAsync(member);
             for (; cursor.Zone < repo.Options.ZonesOf(sizeBytes); cursor.Zone++)
             {
@@ -48,11 +59,12 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
                 // The time counts from the first zone on, so that each slice advances.
                 _verifier.DeadlineNanos ??= repo.Reactor.NowNanos + (millis * Units.NanosPerMilli);
                 ZonePlace from = new(cursor.Turn, cursor.Block, cursor.LastTurn);
-                ZonePlace? next = await (comparer?.CheckAsync(_verifier, cursor.Zone, from)
-                    ?? _verifier.CheckAsync(member, cursor.Zone, from));
+                ZonePlace? next = comparer is null
+                    ? await _verifier.CheckAsync(member, cursor.Zone, from)
+                    : await comparer.CheckAsync(_verifier, cursor.Zone, from);
                 (cursor.Turn, cursor.Block, cursor.LastTurn) = next ?? default;
                 _differs |= comparer is { Differs: true };
-                if (next is not null) { return false; }
+                if (next is not null) { return false; } // the time was up within the zone
             }
         }
         return true;
@@ -63,11 +75,14 @@ internal sealed class VerifyJob(Job job, Repository repo, OwnFolder folder)
     {
         ulong image = job.Series.Base?.Images.FirstOrDefault(id => MemberIds.Of(job.Series, job.Cluster, id) == member)
             ?? 0;
-        return SavedImage.Of(repo, folder.Name, _verifier.ManifestOf(folder.Newest), member) is { } saved
-            && job.Context.Mon.Map.TryGetImage(new ImageId(image), out ImageInfo? info) && info.IsNamed
-            && await job.Images.SnapshotAsync(job.Series.Base, image) is { } snapshot
-            ? new SnapshotComparer(saved, folder.Newest!, (await job.Images.ReadAsync(snapshot.Record)).Port, job.Meter)
-            : null;
+        if (SavedImage.Of(repo, folder.Name, _verifier.ManifestOf(folder.Newest), member) is not { } saved)
+        {
+            return null;
+        }
+        if (!job.Context.Mon.Map.TryGetImage(new ImageId(image), out ImageInfo? info) || !info.IsNamed) { return null; }
+        if (await job.Images.SnapshotAsync(job.Series.Base, image) is not { } snapshot) { return null; }
+        CopyImage source = await job.Images.ReadAsync(snapshot.Record);
+        return new SnapshotComparer(saved, folder.Newest!, source.Port, job.Meter);
     }
 
     /// <summary>Marks the backups that may have the fault: those since the last verification, or the last full

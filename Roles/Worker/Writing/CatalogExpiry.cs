@@ -17,12 +17,16 @@ internal static class CatalogExpiry
     /// ones never displace them. The newest always stays.</summary>
     public static void Retain(IEnumerable<CatalogEntry> backups, KeepRule rule, long nowMillis)
     {
-        (Retention all, Retention sound) = (new(rule), new(rule));
+        Retention all = new(rule);
+        Retention sound = new(rule);
         List<CatalogEntry> listed = [.. backups.Where(entry => entry.HiddenMs == 0).Reverse()];
         foreach (CatalogEntry entry in listed)
         {
-            bool isKept = all.Keeps(entry.TakenMs) | (CatalogEntries.IsSound(entry) && sound.Keeps(entry.TakenMs));
-            if (!isKept && entry != listed[0]) { Hide(entry, nowMillis); }
+            // Each retention counts the backups that it is asked about, so both are asked.
+            bool isKeptAmongAll = all.Keeps(entry.TakenMs);
+            bool isKeptAmongSound = CatalogEntries.IsSound(entry) && sound.Keeps(entry.TakenMs);
+            bool isNewest = entry == listed[0];
+            if (!isKeptAmongAll && !isKeptAmongSound && !isNewest) { Hide(entry, nowMillis); }
         }
     }
 
@@ -36,12 +40,17 @@ internal static class CatalogExpiry
     /// <param name="mustStay">The manifest that the next job builds on, should this one not be accepted.</param>
     public static void Drop(BackupCatalog catalog, SeriesFiles listing, long beforeMillis, RepoFileName? mustStay)
     {
-        HashSet<ulong> pinned = Sabotage.Is(SabotageKind.PinsIgnored) ? [] : [.. listing.OfKind(RepoFileKind.Pin)
+        HashSet<ulong> pinned = [.. listing.OfKind(RepoFileKind.Pin)
             .Where(pin => listing.ModifiedMillisOf(pin) >= beforeMillis).Select(pin => pin.Turn)];
-        List<CatalogEntry> kept = [.. catalog.Backups.Where(entry => entry.HiddenMs == 0
-            || entry.HiddenMs > beforeMillis || pinned.Contains(entry.Manifest.Turn)
-            || CatalogEntries.FileOf(entry) == mustStay)];
+        if (Sabotage.Is(SabotageKind.PinsIgnored)) { pinned.Clear(); }
+        List<CatalogEntry> kept = [.. catalog.Backups.Where(Stays)];
         catalog.Backups.Clear();
         catalog.Backups.AddRange(kept);
+
+        bool Stays(CatalogEntry entry)
+        {
+            bool hasExpired = entry.HiddenMs != 0 && entry.HiddenMs <= beforeMillis;
+            return !hasExpired || pinned.Contains(entry.Manifest.Turn) || CatalogEntries.FileOf(entry) == mustStay;
+        }
     }
 }

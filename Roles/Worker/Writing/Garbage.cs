@@ -15,7 +15,8 @@ internal sealed record Garbage(List<RepoFileName> Files, DamageException? Obstac
 {
     private const int AtOnce = 8;
 
-    /// <summary>Kept backups for each unneeded manifest at which a sweep begins to pay.</summary>
+    /// <summary>A sweep finds unneeded packs by reading all kept manifests and their tables. So it waits until there is
+    /// one unneeded manifest for this many kept ones.</summary>
     private const int SweepShare = 8;
 
     /// <param name="head">The new catalog.</param>
@@ -26,24 +27,38 @@ internal sealed record Garbage(List<RepoFileName> Files, DamageException? Obstac
     {
         HashSet<RepoFileName> needed = [.. head.Catalog.Backups.Select(CatalogEntries.FileOf)];
         int unneeded = listing.OfKind(RepoFileKind.Manifest).Count(file => !needed.Contains(file));
-        (bool sweeps, DamageException? obstacle) = (mustSweep || unneeded * SweepShare >= needed.Count, null);
+        bool sweeps = mustSweep || unneeded * SweepShare >= needed.Count;
+        DamageException? obstacle = null;
         try
         {
             if (sweeps) { await MarkAsync(repo, head, needed); }
         }
-        catch (DamageException damage) { (sweeps, obstacle) = (false, damage); }
+        catch (DamageException damage)
+        {
+            // An unreadable manifest or table may name any pack.
+            sweeps = false;
+            obstacle = damage;
+        }
 
         // The catalog before stays, or a listing that runs meanwhile could miss both.
         needed.Add(head.File!.Value);
         if (RepoFileName.Parse(head.Catalog.Follows) is { } before) { needed.Add(before); }
         HashSet<ulong> kept = [.. head.Catalog.Backups.Select(entry => entry.Manifest.Turn)];
-        ulong turn = Sabotage.Is(SabotageKind.PruneWithoutTurn) ? ulong.MaxValue : head.File.Value.Turn;
-        return new Garbage(listing.Sorted(file => file.Turn <= turn && !needed.Contains(file) && file.Kind switch
+        // Files of a higher turn belong to a later job, which may still need them.
+        ulong turn = head.File.Value.Turn;
+        if (Sabotage.Is(SabotageKind.PruneWithoutTurn)) { turn = ulong.MaxValue; }
+        return new Garbage(listing.Sorted(IsGarbage), obstacle);
+
+        bool IsGarbage(RepoFileName file)
         {
-            RepoFileKind.Catalog or RepoFileKind.Checkpoint => true,
-            RepoFileKind.Pin => listing.ModifiedMillisOf(file) < pinsEndedMillis || !kept.Contains(file.Turn),
-            _ => sweeps,
-        }), obstacle);
+            if (file.Turn > turn || needed.Contains(file)) { return false; }
+            return file.Kind switch
+            {
+                RepoFileKind.Catalog or RepoFileKind.Checkpoint => true,
+                RepoFileKind.Pin => listing.ModifiedMillisOf(file) < pinsEndedMillis || !kept.Contains(file.Turn),
+                _ => sweeps,
+            };
+        }
     }
 
     /// <summary>Deletes the files. Manifests go last, so an interrupted deletion causes another sweep. A refusal ends

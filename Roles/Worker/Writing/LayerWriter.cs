@@ -31,17 +31,20 @@ internal sealed class LayerWriter(NewFiles files, WorkMeter meter)
     {
         PackWriter packs = stored.Bytes < _smallLayerBytes ? _shared : _own;
         LayerRef layer = new() { WrittenMs = _repo.Reactor.Clock.WallMillis };
-        (LayerIndex index, BlockSet data, int end) = (new(), port.Zone.None(), 0);
+        LayerIndex index = new();
+        BlockSet data = port.Zone.None();
+        int end = 0; // of the last frame, from which the runs of the next one are counted
         await Pipeline.RunAsync(stored.Groups(_repo.Options.FrameBlocks), FramesAtOnce, runs => ReadAsync(port, runs),
             async frame =>
             {
-                if (frame.Blob is null) { return; }
+                if (frame.Blob is null) { return; } // it has only zeros
                 BlobRef blob = await frame.Blob.AddToAsync(packs, layer);
                 index.Frames.Add(new FrameRef { Blob = blob, Runs = { ZoneLayer.EncodeRuns(frame.Runs, end) } });
                 frame.Runs.ForEach(run => data.Add(run));
                 end = frame.Runs[^1].End;
             });
         if (covered is null && index.Frames.Count == 0) { return null; }
+        // Trimmed blocks are recorded as zeros, or the old data of lower layers would show through.
         if (covered is not null && !Sabotage.Is(SabotageKind.ZerosLeftOut))
         {
             index.Zeros.AddRange(ZoneLayer.EncodeRuns(covered.Without(data).Runs(), 0));
@@ -56,13 +59,15 @@ internal sealed class LayerWriter(NewFiles files, WorkMeter meter)
         return layer;
     }
 
-    /// <summary>Begins to upload the layers that still wait for company.</summary>
+    /// <summary>Begins to upload the pack that small layers share, even if it is not full.</summary>
     public ReactorTask FlushAsync() => _shared.FlushAsync();
 
     /// <summary>Leaves out the blocks of zeros, and compresses the rest. Any thread.</summary>
     private static (List<BlockRun> Runs, PackedBlob? Blob) Pack(BlockRun[] runs, byte[] plain)
     {
-        (List<BlockRun> kept, int from, int to) = ([], 0, 0);
+        List<BlockRun> kept = [];
+        int from = 0;
+        int to = 0;
         foreach (BlockRun run in runs)
         {
             for (int block = run.Start; block < run.End; block++, from += Units.BlockBytes)
@@ -91,6 +96,7 @@ internal sealed class LayerWriter(NewFiles files, WorkMeter meter)
         finally { ArrayPool<byte>.Shared.Return(plain); }
     }
 
+    /// <summary>Reads once the read that began <see cref="ReadAtOnce"/> before this one has ended.</summary>
     private async ReactorTask ReadInTurnAsync(ZonePort port, BlockRun[] runs, byte[] into)
     {
         ReactorSignal<bool> ended = new();
@@ -108,10 +114,11 @@ internal sealed class LayerWriter(NewFiles files, WorkMeter meter)
         public PackedBlob(ReadOnlySpan<byte> plain)
         {
             _buffer = ArrayPool<byte>.Shared.Rent(Blobs.MostStoredBytes(plain.Length));
-            (_length, _hash) = (Blobs.Compress(plain, _buffer), Blobs.HashOf(plain));
+            _length = Blobs.Compress(plain, _buffer);
+            _hash = Blobs.HashOf(plain);
         }
 
-        /// <summary>Once.</summary>
+        /// <summary>Call it only once: it returns the buffer to the pool.</summary>
         public async ReactorTask<BlobRef> AddToAsync(PackWriter packs, LayerRef layer)
         {
             BlobRef blob = await packs.AddAsync(layer, _buffer.AsMemory(0, _length), _hash);

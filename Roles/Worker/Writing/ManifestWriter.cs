@@ -26,11 +26,9 @@ internal sealed class ManifestWriter(NewFiles files, WorkMeter meter, BackupMani
     /// <summary>Takes over the work in a checkpoint, if it fits and has all its files.</summary>
     public async ReactorTask ResumeAsync(BackupManifest saved)
     {
-        if (saved.Checkpoint.Base != identity.Base || (!Sabotage.Is(SabotageKind.CheckpointOfOtherSnapshot)
-            && (saved.Checkpoint.Snapshot, saved.TakenMs) != (identity.Snapshot, manifest.TakenMs)))
-        {
-            return;
-        }
+        if (saved.Checkpoint.Base != identity.Base) { return; }
+        bool hasSameSnapshots = saved.Checkpoint.Snapshot == identity.Snapshot && saved.TakenMs == manifest.TakenMs;
+        if (!hasSameSnapshots && !Sabotage.Is(SabotageKind.CheckpointOfOtherSnapshot)) { return; }
         try
         {
             foreach (TableRef table in saved.Images.SelectMany(image => image.Tables))
@@ -47,28 +45,44 @@ internal sealed class ManifestWriter(NewFiles files, WorkMeter meter, BackupMani
     /// <param name="previous">Null = the image is written whole.</param>
     public async ReactorTask AddAsync(ManifestImage record, ImagePort source, PreviousImage? previous)
     {
+        Invariant.Require(record.Tables.Count == 0);
         manifest.Images.Add(record);
         StackWriter stacks = new(files, _layers, source, previous);
         SavedImage? resumed = SavedImage.Of(_repo, files.Folder, _resumed, record.Member);
-        long zones = _repo.Options.ZonesOf(record.SizeBytes), perTable = _repo.Options.ZonesPerTable;
-        long done = resumed is null ? 0 : resumed.Record == _resumed!.Images[^1] ? _resumed.Checkpoint.NextZone : zones;
+        long zones = _repo.Options.ZonesOf(record.SizeBytes);
+        long resumedZones = CountResumed(resumed, zones);
+        long perTable = _repo.Options.ZonesPerTable;
         for (long first = 0; first < zones; first += perTable)
         {
-            (ZoneTable table, long end) = (new(), Math.Min(zones, first + perTable));
-            bool isSame = previous is { Copies: null } && previous.Image.SizeBytes == record.SizeBytes;
-            for (long zone = first; zone < end && done < end; zone++)
-            {
-                meter.Advance(0);
-                (ZoneStack? stack, bool isOld) = zone < done ? (await resumed!.StackAsync(zone), false)
-                    : await stacks.SaveAsync(new ImageZone(_repo.Options, zone, record.SizeBytes));
-                if (stack is not null) { table.Zones.Add(stack); }
-                isSame &= isOld;
-                if (zone >= done && !isOld) { await CheckpointIfDueAsync(table, zone + 1); }
-            }
-            TableRef? file = done >= end ? resumed!.TableOf(first)
-                : isSame ? previous!.Image.TableOf(first) : await WriteAsync(table);
+            long end = Math.Min(zones, first + perTable);
+            TableRef? file = end <= resumedZones ? resumed!.TableOf(first) : await SaveTableAsync(first, end);
             if (file is not null) { record.Tables.Add(file); }
-            await _repo.Reactor.Delay(0); // zones without changes wait for nothing
+            // Zones without changes wait for nothing, so the reactor's other work gets its turn here.
+            await _repo.Reactor.Delay(0);
+        }
+
+        async ReactorTask<TableRef?> SaveTableAsync(long first, long end)
+        {
+            ZoneTable table = new();
+            // An unchanged table is shared with the previous backup, unless that lies in another folder.
+            bool canShare = previous is { Copies: null } && previous.Image.SizeBytes == record.SizeBytes;
+            for (long zone = first; zone < end; zone++)
+            {
+                meter.Advance(0); // throws if the job was stopped
+                if (zone < resumedZones)
+                {
+                    if (await resumed!.StackAsync(zone) is { } saved) { table.Zones.Add(saved); }
+                    canShare = false;
+                    continue;
+                }
+                (ZoneStack? stack, bool isSame) =
+                    await stacks.SaveAsync(new ImageZone(_repo.Options, zone, record.SizeBytes));
+                if (stack is not null) { table.Zones.Add(stack); }
+                if (isSame) { continue; }
+                canShare = false;
+                await CheckpointIfDueAsync(table, zone + 1);
+            }
+            return canShare ? previous!.Image.TableOf(first) : await WriteAsync(table);
         }
     }
 
@@ -79,13 +93,27 @@ internal sealed class ManifestWriter(NewFiles files, WorkMeter meter, BackupMani
         return await files.WriteAsync(RepoFileKind.Manifest, manifest);
     }
 
-    private async ReactorTask<TableRef?> WriteAsync(ZoneTable table) => table.Zones.Count == 0 ? null : new TableRef
+    /// <summary>Returns the number of an image's zones that the checkpoint has. Only its last image is incomplete.
+    /// </summary>
+    private long CountResumed(SavedImage? resumed, long zones)
     {
-        Number = table.Zones[0].Zone / (uint)_repo.Options.ZonesPerTable,
-        File = (await files.WriteAsync(RepoFileKind.Table, table)).ToRef(),
-        DataBytes = table.Zones.Sum(stack => stack.LiveBytes),
-        OldestMs = table.Zones.SelectMany(stack => stack.Layers).Min(layer => layer.WrittenMs),
-    };
+        if (resumed is null) { return 0; }
+        return resumed.Record == _resumed!.Images[^1] ? _resumed.Checkpoint.NextZone : zones;
+    }
+
+    /// <returns>Null if all zones of the table hold zeros.</returns>
+    private async ReactorTask<TableRef?> WriteAsync(ZoneTable table)
+    {
+        if (table.Zones.Count == 0) { return null; }
+        RepoFileName file = await files.WriteAsync(RepoFileKind.Table, table);
+        return new TableRef
+        {
+            Number = table.Zones[0].Zone / (uint)_repo.Options.ZonesPerTable,
+            File = file.ToRef(),
+            DataBytes = table.Zones.Sum(stack => stack.LiveBytes),
+            OldestMs = table.Zones.SelectMany(stack => stack.Layers).Min(layer => layer.WrittenMs),
+        };
+    }
 
     private async ReactorTask CheckpointIfDueAsync(ZoneTable partial, long nextZone)
     {

@@ -49,6 +49,7 @@ internal sealed class MissingFiles(Repository repo, SeriesFolder folder, SeriesF
             known = [.. zones.Zones.Where(stack => !listing.HasPacksOf(stack)).Select(stack => ((long)stack.Zone, 1L))];
         }
         catch (DamageException) { known = [(table.Number * perTable, perTable)]; }
-        return _lost[table.File] = known;
+        _lost[table.File] = known;
+        return known;
     }
 }

@@ -11,12 +11,16 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Worker.Writing;
 
-/// <summary>Uploads the files of one job, and adds them to the folder's listing.</summary>
+/// <summary>Uploads the files of one job, and adds them to the folder's listing.
+///
+/// Invariant: a manifest, a checkpoint or a catalog is written only when all packs before it are stored.</summary>
 /// <param name="spareUploads">Tells how many packs may be under way while the job fills the next one.</param>
 internal sealed class NewFiles(Repository repo, SeriesFolder folder, ulong turn, SeriesFiles listing,
     Func<int> spareUploads)
 {
     private readonly Queue<ReactorTask> _uploads = new();
+
+    /// <summary>The files since the last catalog or checkpoint, which no other job can know.</summary>
     private readonly List<RepoFileName> _unpublished = [];
 
     public Repository Repo => repo;

@@ -29,9 +29,11 @@ internal sealed class PackCopies(NewFiles files, SeriesFolder from, SeriesFiles 
         List<PackUse> foreign =
             [.. own.Layers.SelectMany(layer => layer.Packs).Where(use => listing.SizeOf(NameOf(use)) > 0)];
         await Pipeline.RunAsync([.. foreign.Select(NameOf).Distinct()], AtOnce, CopyAsync);
-        if (IsRefused) { return Sabotage.Is(SabotageKind.RefusedCopyIgnored) ? own : null; }
+        if (IsRefused && Sabotage.Is(SabotageKind.RefusedCopyIgnored)) { return own; }
+        if (IsRefused) { return null; }
         foreach (PackUse use in foreign)
         {
+            // An encrypted pack was sealed under its first path, which its readers therefore need.
             bool isFirstCopy = !files.Repo.Access.Key.IsEmpty && use.SealedAs.Length == 0;
             if (isFirstCopy) { use.SealedAs = from.PathOf(NameOf(use)); }
             use.File = _copies[NameOf(use)].ToRef();

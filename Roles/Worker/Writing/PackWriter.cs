@@ -1,6 +1,7 @@
 using System;
 using System.Buffers;
 using System.Collections.Generic;
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
@@ -10,7 +11,9 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Worker.Writing;
 
-/// <summary>Collects blobs in memory, and uploads them as packs of about one size.</summary>
+/// <summary>Collects blobs in memory, and uploads them as packs of about one size.
+///
+/// Invariant: the length of the open pack is the sum of its parts, since that gives each blob its offset.</summary>
 internal sealed class PackWriter(NewFiles files, int packBytes)
 {
     /// <summary>Most memory that is taken at a time. Small packs take less.</summary>
@@ -20,8 +23,10 @@ internal sealed class PackWriter(NewFiles files, int packBytes)
     private List<byte[]> _chunks = [];
     private Memory<byte> _free;
     private RepoFileName _name;
-    private FileCipher? _cipher;
     private int _length;
+
+    /// <summary>Null while no pack is open.</summary>
+    private FileCipher? _cipher;
 
     /// <summary>Adds a compressed blob, and notes its pack in its layer.</summary>
     public async ReactorTask<BlobRef> AddAsync(LayerRef layer, ReadOnlyMemory<byte> packed, byte[] hash)
@@ -31,9 +36,11 @@ internal sealed class PackWriter(NewFiles files, int packBytes)
         {
             _name = files.NewName(RepoFileKind.Pack);
             _cipher = new FileCipher(files.Repo.Access, files.Folder.PathOf(_name));
-            (_parts, _length) = ([Envelope.HeaderOf(0)], Envelope.HeaderBytes);
+            _parts = [Envelope.HeaderOf(0)];
+            _length = Envelope.HeaderBytes;
         }
-        (int offset, int length) = (_length, packed.Length + _cipher.TagBytes);
+        int offset = _length;
+        int length = packed.Length + _cipher.TagBytes;
         if (_free.Length < length)
         {
             _chunks.Add(ArrayPool<byte>.Shared.Rent(Math.Max(length, Math.Min(_length, ChunkBytes))));
@@ -41,7 +48,8 @@ internal sealed class PackWriter(NewFiles files, int packBytes)
         }
         _cipher.Seal(offset, packed.Span, _free.Span[..length]);
         _parts.Add(_free[..length]);
-        (_free, _length) = (_free[length..], offset + length);
+        _free = _free[length..];
+        _length += length;
 
         if (layer.Packs is not [.., PackUse last] || RepoFileName.Of(RepoFileKind.Pack, last.File) != _name)
         {
@@ -61,8 +69,14 @@ internal sealed class PackWriter(NewFiles files, int packBytes)
     public ReactorTask FlushAsync()
     {
         if (_cipher is null) { return ReactorTask.Completed; }
-        (List<ReadOnlyMemory<byte>> parts, List<byte[]> chunks) = (_parts, _chunks);
-        (_cipher, _parts, _chunks, _free, _length) = (null, [], [], default, 0);
+        Invariant.Require(_parts.Sum(part => part.Length) == _length);
+        List<ReadOnlyMemory<byte>> parts = _parts;
+        List<byte[]> chunks = _chunks;
+        _cipher = null;
+        _parts = [];
+        _chunks = [];
+        _free = default;
+        _length = 0;
         return files.AddPackAsync(_name, parts, chunks);
     }
 }

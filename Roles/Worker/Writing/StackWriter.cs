@@ -25,21 +25,28 @@ internal sealed class StackWriter(NewFiles files, LayerWriter layers, ImagePort 
     /// <returns>The stack, which is null for zeros, and whether it is that of the previous backup.</returns>
     public async ReactorTask<(ZoneStack? Stack, bool IsSame)> SaveAsync(ImageZone zone)
     {
-        if (previous is { Copies: null or { IsRefused: false } })
-        {
-            ulong member = previous.Image.Record.Member;
-            try
-            {
-                if (!DamagedRanges.Touch(previous.Entry, member, zone.Offset, zone.End))
-                {
-                    (ZoneStack? stack, bool isSame) = await UpdateAsync(zone, previous);
-                    if (stack is null || previous.Copies is not { } copies) { return (stack, isSame); }
-                    if (await copies.TryTakeOverAsync(stack) is { } own) { return (own, false); }
-                }
-            }
-            catch (DamageException) { DamagedRanges.Add(previous.Entry, member, zone.Offset, zone.End); }
-        }
+        if (previous is not null && await TryBuildOnAsync(zone, previous) is { } updated) { return updated; }
         return (await WriteWholeAsync(zone, await zone.BlocksAsync(_stored)), false);
+    }
+
+    /// <returns>Null if the zone must be written whole: its old stack is damaged, or the store will not copy it.
+    /// </returns>
+    private async ReactorTask<(ZoneStack? Stack, bool IsSame)?> TryBuildOnAsync(ImageZone zone, PreviousImage before)
+    {
+        if (before.Copies is { IsRefused: true }) { return null; }
+        ulong member = before.Image.Record.Member;
+        if (DamagedRanges.Touch(before.Entry, member, zone.Offset, zone.End)) { return null; }
+        try
+        {
+            (ZoneStack? stack, bool isSame) = await UpdateAsync(zone, before);
+            if (stack is null || before.Copies is not { } copies) { return (stack, isSame); }
+            return await copies.TryTakeOverAsync(stack) is { } own ? (own, false) : null;
+        }
+        catch (DamageException)
+        {
+            DamagedRanges.Add(before.Entry, member, zone.Offset, zone.End);
+            return null;
+        }
     }
 
     private async ReactorTask<(ZoneStack? Stack, bool IsSame)> UpdateAsync(ImageZone zone, PreviousImage before)
@@ -55,20 +62,24 @@ internal sealed class StackWriter(NewFiles files, LayerWriter layers, ImagePort 
             throw new DamageException(files.Folder.Path, "unreadable at a standby");
         }
         bool isStale = old is not null && old.Layers.Any(layer => layer.WrittenMs < before.StaleMillis);
-        if ((isStale ? zone.All() : await zone.BlocksAsync(before.Changes)) is not { } changed) { return (old, true); }
+        BlockSet? changed = isStale ? zone.All() : await zone.BlocksAsync(before.Changes);
+        if (changed is null) { return (old, true); }
         if (await zone.BlocksAsync(_stored) is not { } stored) { return (null, old is null); }
         if (Sabotage.Is(SabotageKind.ShrinkForgotten))
         {
             changed = changed.Without(zone.None().Add(zone.RunOf(before.Image.SizeBytes, zone.End)).Without(stored));
         }
-        return (await (old is null ? WriteWholeAsync(zone, stored.And(changed))
-            : AddLayerAsync(zone, old, changed, stored)), false);
+        // Without an old stack the zone held zeros, so only its changed blocks can have data.
+        if (old is null) { return (await WriteWholeAsync(zone, stored.And(changed)), false); }
+        return (await AddLayerAsync(zone, old, changed, stored), false);
     }
 
     private async ReactorTask<ZoneStack?> AddLayerAsync(ImageZone zone, ZoneStack old, BlockSet changed,
         BlockSet stored)
     {
         ZoneStack stack = new(old) { Ticks = (old.Ticks % Cycle) + 1, LiveBytes = stored.Bytes };
+        // Every 8th layer absorbs the seven before it, every 64th the 63, and every 512th all but the bottom one. Their
+        // blocks count as changed, and so are read from the cluster again.
         uint level = (uint)BitOperations.TrailingZeroCount(stack.Ticks) / LevelBits;
         while (stack.Layers is [_, .., LayerRef top] && (top.Level < level || level == TopLevel))
         {
@@ -76,25 +87,29 @@ internal sealed class StackWriter(NewFiles files, LayerWriter layers, ImagePort 
             stack.Layers.RemoveAt(stack.Layers.Count - 1);
         }
         BlockSet data = changed.And(stored);
-        if (data.Bytes == stack.LiveBytes || stack.Layers.Count == FormatRules.MaxLayers
-            || stack.Layers.Sum(layer => layer.DataBytes) + data.Bytes > MostOverhead * stack.LiveBytes)
-        {
-            return await WriteWholeAsync(zone, stored);
-        }
+        bool replacesAll = data.Bytes == stack.LiveBytes;
+        bool isTooHigh = stack.Layers.Count == FormatRules.MaxLayers;
+        bool isWasteful = stack.Layers.Sum(layer => layer.DataBytes) + data.Bytes > MostOverhead * stack.LiveBytes;
+        if (replacesAll || isTooHigh || isWasteful) { return await WriteWholeAsync(zone, stored); }
         stack.Layers.Add(await WriteLayerAsync(zone, data, changed));
         stack.Layers[^1].Level = level;
         stack.LiveBytes = Math.Min(stack.LiveBytes, stack.Layers.Sum(layer => layer.DataBytes));
         return stack;
     }
 
-    private async ReactorTask<ZoneStack?> WriteWholeAsync(ImageZone zone, BlockSet? stored) =>
-        stored is null || await WriteLayerAsync(zone, stored, covered: null) is not { } layer ? null : new ZoneStack
+    /// <returns>Null if the zone holds zeros.</returns>
+    private async ReactorTask<ZoneStack?> WriteWholeAsync(ImageZone zone, BlockSet? stored)
+    {
+        if (stored is null) { return null; }
+        if (await WriteLayerAsync(zone, stored, covered: null) is not { } layer) { return null; }
+        return new ZoneStack
         {
             Zone = (uint)zone.Number,
             Layers = { layer },
             Ticks = (uint)(files.Repo.Options.Draw() % Cycle), // so that zones absorb their layers at different times
             LiveBytes = layer.DataBytes,
         };
+    }
 
     private async ReactorTask<LayerRef?> WriteLayerAsync(ImageZone zone, BlockSet stored, BlockSet? covered) =>
         await layers.WriteAsync(await ZonePort.OpenAsync(files.Repo.Reactor, source, zone), stored, covered);
