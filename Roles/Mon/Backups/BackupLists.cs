@@ -24,13 +24,12 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
     public async ReactorTask<BackupSetupResult> SetupAsync(MapView view, LeaderTime now)
     {
         BackupSetupResult result = new();
-        result.Repos.AddRange(Table.Repos.Values
-            .Select(repo => new RepoStatus
-            {
-                Record = repo,
-                Trouble = _lateness.TroubleOf(repo) ?? "",
-                SiteTrouble = view.SeesAll ? facts.Workers.WhyNotDescribed(repo, now.Nanos) ?? "" : "",
-            }));
+        result.Repos.AddRange(Table.Repos.Values.Select(repo => new RepoStatus
+        {
+            Record = repo,
+            Trouble = _lateness.TroubleOf(repo) ?? "",
+            SiteTrouble = view.SeesAll ? facts.Workers.WhyNotDescribed(repo, now.Nanos) ?? "" : "",
+        }));
         result.Plans.AddRange(Table.Plans.Values.Where(plan => targets.Exists(plan) && IsSeen(plan, view))
             .Select(plan => new PlanStatus { Record = plan, Target = SeriesTargets.NameOf(Map, plan) }));
         result.Workers.AddRange(facts.Workers.Alive(now.Nanos).OrderBy(one => one.Host, StringComparer.Ordinal)
@@ -43,11 +42,12 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
             if (!targets.Exists(series)) { continue; }
             RepoStatus repo = repos[series.Repo];
             repo.Series++;
+            // The sizes come from workers, so their sum must not overflow.
             repo.StoredBytes = Math.Min(repo.StoredBytes + series.State.StoredBytes, long.MaxValue / 2);
             if (targets.RulesOf(series) is not null && plans.GetValueOrDefault(targets.PlanOf(series)!.Id) is { } plan)
             {
                 plan.Series++;
-                plan.Late += _lateness.WhyLate(series, now) is null ? 0u : 1;
+                if (_lateness.WhyLate(series, now) is not null) { plan.Late++; }
             }
         }
         return result;
@@ -57,13 +57,10 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
     public async ReactorTask<SeriesListResult> SeriesAsync(SeriesListRequest request, ClientInfo? key, LeaderTime now)
     {
         MapView view = key is null ? MapView.All : MapView.Of(key);
-        IEnumerable<SeriesRecord> all = request.Id == 0 ? Table.Series.Values
-            : Table.Series.TryGetValue(request.Id, out SeriesRecord? only) ? [only] : [];
-        ulong member = request.Name.Split('/') is [string pool, string name]
-            && Map.TryGetImage(pool, name, out ImageInfo? image) ? image.Id.Value : 0;
+        ulong member = ImageNamed(request.Name);
         SeriesListResult page = new();
         int bytes = 0;
-        foreach (SeriesRecord series in all)
+        foreach (SeriesRecord series in WithId(request.Id))
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (!IsMeant(series, request, member) || !targets.Exists(series) || !IsSeen(series, view)) { continue; }
@@ -75,46 +72,86 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
         return page;
     }
 
-    /// <summary>A key that only uses images learns no host, location or other site. Any text of a worker may name
-    /// these.</summary>
+    /// <summary>Describes a series. A tenant, or a key that only uses images, learns no host, location or other site.
+    /// </summary>
     public SeriesStatus StatusOf(SeriesRecord series, ClientInfo? key, LeaderTime now)
     {
         SeriesStatus status = _views.StatusOf(series, now);
-        if (key is null || (key.May != 0 && !TenantPart.OfKey(Map, key).IsTenant)) { return status; }
-        SeriesRecord record = status.Record = series.Clone();
-        SeriesState state = record.State;
-        (status.Host, status.Late) = ("", Hide(status.Late, "no job has succeeded in time"));
-        (record.Folder, record.Worker, record.Mirror) = ("", ByteString.Empty, null);
+        bool seesAll = key is null || (key.May != 0 && !TenantPart.OfKey(Map, key).IsTenant);
+        if (!seesAll) { HidePlaces(status); }
+        return status;
+    }
+
+    /// <summary>Removes all that names a host, a location or another site. Any text of a worker may name these.
+    /// </summary>
+    private static void HidePlaces(SeriesStatus status)
+    {
+        status.Host = "";
+        status.Late = Hide(status.Late, "no job has succeeded in time");
+
+        SeriesRecord record = status.Record.Clone(); // the original belongs to the store
+        status.Record = record;
+        record.Folder = "";
+        record.Worker = ByteString.Empty;
+        record.Mirror = null;
         record.Trouble = Hide(record.Trouble, "its last job has failed");
+
+        SeriesState state = record.State;
         state.Damage = Hide(state.Damage, "a backup is damaged");
         state.Lost = Hide(state.Lost, "a series was given up");
         state.Differs = Hide(state.Differs, "a backup differs from its snapshot");
-        (state.Catalog, state.Manifest, state.Warning, state.Split, state.Heir) = ("", "", "", "", ByteString.Empty);
+        state.Catalog = "";
+        state.Manifest = "";
+        state.Warning = "";
+        state.Split = "";
+        state.Heir = ByteString.Empty;
         state.Standbys.Clear();
-        return status;
 
         static string Hide(string text, string instead) => text.Length == 0 ? "" : $"{instead}: ask an administrator";
     }
 
+    /// <param name="id">0 = all series.</param>
+    private IEnumerable<SeriesRecord> WithId(ulong id)
+    {
+        if (id == 0) { return Table.Series.Values; }
+        return Table.Series.TryGetValue(id, out SeriesRecord? only) ? [only] : [];
+    }
+
+    /// <returns>The id of the image POOL/NAME; 0 = there is none.</returns>
+    private ulong ImageNamed(string fullName)
+    {
+        if (fullName.Split('/') is not [string pool, string name]) { return 0; }
+        return Map.TryGetImage(pool, name, out ImageInfo? image) ? image.Id.Value : 0;
+    }
+
+    /// <summary>True if the series passes the filters of the request.</summary>
     /// <param name="member">The image with the name that is asked for; 0 = none.</param>
     private bool IsMeant(SeriesRecord series, SeriesListRequest request, ulong member)
     {
-        if (series.Id <= request.After || (request.Repo != 0 && series.Repo != request.Repo)
-            || (request.Folder.Length > 0 && series.Folder != request.Folder))
-        {
-            return false;
-        }
+        if (series.Id <= request.After) { return false; }
+        if (request.Repo != 0 && series.Repo != request.Repo) { return false; }
+        if (request.Folder.Length > 0 && series.Folder != request.Folder) { return false; }
         if (request.Name.Length == 0 || targets.ImagesOf(series).Contains(member)) { return true; }
         string name = SeriesTargets.NameOf(Map, series);
-        // An image in the trash has given its name up.
-        return (name == request.Name && (series.Image == 0 || member == 0)) || name.Split('/')[0] == request.Name;
+        bool isInNamedPool = name.Split('/')[0] == request.Name;
+        // An image in the trash has given its name up, and another image may have it now.
+        bool isNameTaken = series.Image != 0 && member != 0;
+        return isInNamedPool || (name == request.Name && !isNameTaken);
     }
 
     private static bool IsSeen(PlanRecord plan, MapView view) => plan is { Image: 0, Group: 0 }
         ? view.Sees(new PoolId(plan.Pool)) : view.Sees(new PoolId(plan.Pool), new ImageId(plan.Image));
 
-    private bool IsSeen(SeriesRecord series, MapView view) => view.SeesAll
-        || (targets.ImagesOf(series) is { Count: > 0 } images
-            ? images.All(id => targets.FindImage(id) is { } image && view.Sees(image.Pool, image.Id))
-            : view.SeesWhole(new PoolId(Map.Snapshots.Groups.GetValueOrDefault(series.Group)?.Pool ?? 0)));
+    /// <summary>True if the key sees all images of the series. Without images, it must see the group's whole pool.
+    /// </summary>
+    private bool IsSeen(SeriesRecord series, MapView view)
+    {
+        if (view.SeesAll) { return true; }
+        IReadOnlyList<ulong> images = targets.ImagesOf(series);
+        if (images.Count == 0)
+        {
+            return view.SeesWhole(new PoolId(Map.Snapshots.Groups.GetValueOrDefault(series.Group)?.Pool ?? 0));
+        }
+        return images.All(id => targets.FindImage(id) is { } image && view.Sees(image.Pool, image.Id));
+    }
 }

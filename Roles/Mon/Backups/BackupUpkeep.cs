@@ -14,12 +14,18 @@ namespace Fastblock.Roles.Mon.Backups;
 
 /// <summary>The leader's own work on backups, in small transactions. It makes the series of plans, ends those of
 /// removed targets, revokes the jobs of silent workers, and removes the snapshots that no series names. It looks at
-/// what has changed, and now and then at everything.</summary>
+/// what has changed, and now and then at everything: that is a sweep.</summary>
 internal sealed class BackupUpkeep(MonFacts facts)
 {
+    /// <summary>The images that the present sweep has yet to look at.</summary>
     private readonly Queue<ulong> _sweptImages = new();
+
+    /// <summary>The series that are still to be looked at.</summary>
     private readonly SortedSet<ulong> _series = [];
+
+    /// <summary>The leadership and the setup at the last sweep. A change of either makes the next one due.</summary>
     private ((ulong, long) Began, ulong Setup) _sweptAsOf;
+
     private long _nextSweepNanos;
 
     public SeriesTargets Targets { get; } = new(facts);
@@ -39,12 +45,14 @@ internal sealed class BackupUpkeep(MonFacts facts)
         MonChanges changes = new(facts.Store);
         if (facts.Store.TryGet(BackupKeys.Rewound, out _)) { return await StartOverAsync(changes); }
         facts.Workers.ForgetSilent(now.Nanos);
-        bool isDue = _sweptAsOf != (facts.Began, Table.SetupVersion) || now.Nanos >= _nextSweepNanos;
-        if (isDue && _sweptImages.Count + _series.Count == 0)
+        bool isSweepDue = _sweptAsOf != (facts.Began, Table.SetupVersion) || now.Nanos >= _nextSweepNanos;
+        bool isIdle = _sweptImages.Count == 0 && _series.Count == 0;
+        if (isSweepDue && isIdle)
         {
             await BeginSweepAsync(now.Nanos);
             CleanCertificates(changes);
         }
+        // The jobs of silent workers are revoked without waiting for a sweep.
         _series.UnionWith(Table.Granted.Where(one => !facts.Workers.HasTurn(one, one.Turn, now.Nanos))
             .Select(one => one.Id));
         SeriesCare care = new(facts, Targets, changes, now);
@@ -53,8 +61,9 @@ internal sealed class BackupUpkeep(MonFacts facts)
             care.Tend(plan);
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
         }
-        for (int i = 0; i < BackupLimits.Looks && HasRoom(changes) && TendNext(care, now); i++)
+        for (int i = 0; i < BackupLimits.Looks && HasRoom(changes); i++)
         {
+            if (!TendNext(care, now)) { break; }
             if (facts.Steps.IsDue(8)) { await facts.Steps.RestAsync(); }
         }
         await Queue.FollowAsync(now);
@@ -76,19 +85,30 @@ internal sealed class BackupUpkeep(MonFacts facts)
         }
     }
 
+    /// <summary>Looks at one image or series. Images come first, since each adds its series to those that wait.
+    /// </summary>
     /// <returns>False if nothing waits.</returns>
     private bool TendNext(SeriesCare care, LeaderTime now)
     {
-        ulong id = Table.TouchedImages.Min;
-        if (Table.TouchedImages.Remove(id) || _sweptImages.TryDequeue(out id))
+        ulong image = Table.TouchedImages.Min;
+        if (Table.TouchedImages.Remove(image) || _sweptImages.TryDequeue(out image))
         {
-            care.TendImage(id, _series);
+            care.TendImage(image, _series);
             return true;
         }
-        if (!_series.Remove(id = _series.Min)) { return false; }
+        if (_series.Count == 0) { return false; }
+        ulong id = TakeSeries();
         if (Table.Series.TryGetValue(id, out SeriesRecord? series)) { care.Tend(series); }
         Queue.Update(id, now);
         return true;
+    }
+
+    private ulong TakeSeries()
+    {
+        ulong id = _series.Min;
+        bool wasWaiting = _series.Remove(id);
+        Invariant.Require(wasWaiting);
+        return id;
     }
 
     private async ReactorTask BeginSweepAsync(long nowNanos)
@@ -117,14 +137,15 @@ internal sealed class BackupUpkeep(MonFacts facts)
         {
             foreach (ulong id in Table.Series.Keys)
             {
+                // A record that is newer than the mark has started over already.
                 if (RevisionOf(BackupKeys.Series(id)) <= marked) { _ = _series.Add(id); }
                 if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             }
         }
         if (_series.Count == 0) { changes.Delete(BackupKeys.Rewound); }
-        while (HasRoom(changes) && _series.Min is var next && _series.Remove(next))
+        while (HasRoom(changes) && _series.Count > 0)
         {
-            if (Table.Series.GetValueOrDefault(next)?.Clone() is not { } series) { continue; }
+            if (Table.Series.GetValueOrDefault(TakeSeries())?.Clone() is not { } series) { continue; }
             SeriesReset.StartOver(series);
             changes.Put(series);
         }

@@ -28,8 +28,10 @@ internal sealed class JobTimes(MonFacts facts, SeriesTargets targets)
             (SeriesRole.Standby, JobKind.Mirror) => OfMirror(series, now.Nanos),
             _ => null,
         };
-        return wait is { } millis && facts.JobPauses.EndOf(series, kind) is { } end
-            ? Math.Max(millis, (end - now.Nanos) / Units.NanosPerMilli) : wait;
+        if (wait is not { } millis) { return null; }
+        // A job that has failed is repeated only after a pause.
+        if (facts.JobPauses.EndOf(series, kind) is not { } pauseEnd) { return millis; }
+        return Math.Max(millis, (pauseEnd - now.Nanos) / Units.NanosPerMilli);
     }
 
     private long? OfBackup(SeriesRecord series, long wallMillis)
@@ -44,29 +46,39 @@ internal sealed class JobTimes(MonFacts facts, SeriesTargets targets)
             return series.Group == 0 ? null : Times.FirstPauseNanos / Units.NanosPerMilli;
         }
         if (series.State.Manifest.Length == 0 || series.State.NeedsRepair) { return 0; }
-        // Once in a period, or a manager could push the older backups out of the retention.
+        // Changed key slots are saved at once. But that happens only once in a period, or a manager could push the
+        // older backups out of the retention.
         if (Math.Abs(wallMillis - series.KeysMs) >= every && targets.HasNewKeys(series)) { return 0; }
         (long began, long end) = PeriodOf(series, targets.PlanOf(series)!);
-        return began > wallMillis ? 0 : end - wallMillis;
+        bool hasClockJumpedBack = began > wallMillis;
+        return hasClockJumpedBack ? 0 : end - wallMillis;
     }
 
     /// <summary>Returns the period of the last backup. Without a time of day, the series spread over it.</summary>
     private static (long Began, long End) PeriodOf(SeriesRecord series, PlanRecord plan)
     {
-        long last = series.State.ProtectedMs, every = plan.Rules.EveryMs;
+        long last = series.State.ProtectedMs;
         if (plan.Rules.TimeZone.Length > 0) { return TimeOfDay.PeriodAt(plan, last); }
-        long began = last - ((last + (long)(Mix.Bits(series.Id) % (ulong)every)) % every);
+        long every = plan.Rules.EveryMs;
+        long shift = (long)(Mix.Bits(series.Id) % (ulong)every);
+        long began = last - ((last + shift) % every);
         return (began, began + every);
     }
 
-    /// <summary>Tidying voids the checkpoints of a waiting snapshot, so it waits unless room is needed. Then it also
-    /// applies a changed rule, which is otherwise left to the next backup.</summary>
-    private long? OfTidy(SeriesRecord series, long wallMillis) => series.State.Catalog.Length == 0 ? null
-        : series.Removals.Count > 0 || series is { TroubleKind: JobKind.Tidy, Trouble.Length: > 0 } ? 0
-        : targets.IsUnchecked(series) && series.Waiting.Count == 0 ? 0
-        : series.LacksRoom && !Equals(targets.RulesOf(series)?.Keep, series.State.Rules?.Keep) ? 0
-        : series.State.TidyMs == 0 || series is { Waiting.Count: > 0, LacksRoom: false } ? null
-        : series.State.TidyMs - wallMillis;
+    private long? OfTidy(SeriesRecord series, long wallMillis)
+    {
+        if (series.State.Catalog.Length == 0) { return null; }
+        bool hasFailed = series is { TroubleKind: JobKind.Tidy, Trouble.Length: > 0 };
+        if (series.Removals.Count > 0 || hasFailed) { return 0; }
+        // A clean-up voids the checkpoints of a waiting snapshot, so it otherwise waits unless space is needed.
+        bool hasWaiting = series.Waiting.Count > 0;
+        if (targets.IsUnchecked(series) && !hasWaiting) { return 0; }
+        // A changed retention is normally left to the next backup, but that cannot succeed in a full repository.
+        if (series.LacksRoom && !Equals(targets.RulesOf(series)?.Keep, series.State.Rules?.Keep)) { return 0; }
+        if (series.State.TidyMs == 0) { return null; }
+        if (hasWaiting && !series.LacksRoom) { return null; }
+        return series.State.TidyMs - wallMillis;
+    }
 
     /// <summary>A verification may write a catalog, which would void the checkpoints of a waiting snapshot.</summary>
     private long? OfVerify(SeriesRecord series, long wallMillis)
@@ -76,15 +88,18 @@ internal sealed class JobTimes(MonFacts facts, SeriesTargets targets)
         // Only a success ends the trouble of a failed one, even if the plan has changed since.
         if (series.State.Verifying is not null || series.TroubleKind is JobKind.Verify) { return 0; }
         long every = targets.RulesOf(series)?.VerifyMs ?? Times.VerifyMillis;
+        if (every == 0) { return null; }
         long age = wallMillis - series.State.VerifiedMs;
-        return every == 0 ? null : age < -SkewMillis ? 0 : every - age;
+        return age < -SkewMillis ? 0 : every - age;
     }
 
     private long OfMirror(SeriesRecord series, long nowNanos)
     {
+        bool hasSucceeded = series.Accepted == series.Turn;
+        if (facts.JobPauses.CycleOf(series) is not { } lastNanos || !hasSucceeded) { return 0; }
+        // A standby looks for a new backup four times in each period of its primary, within these limits.
         long longest = Times.LongestCycleOf(facts.Store.Backups.Series.Count);
         long every = Math.Min((series.State.Rules?.EveryMs ?? long.MaxValue) / 4, longest);
-        return facts.JobPauses.CycleOf(series) is not { } last || series.Accepted != series.Turn ? 0
-            : Math.Max(every, Times.LeastCycleMillis) - ((nowNanos - last) / Units.NanosPerMilli);
+        return Math.Max(every, Times.LeastCycleMillis) - ((nowNanos - lastNanos) / Units.NanosPerMilli);
     }
 }

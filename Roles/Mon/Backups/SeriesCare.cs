@@ -15,10 +15,13 @@ internal sealed class SeriesCare(MonFacts facts, SeriesTargets targets, MonChang
 {
     private readonly SeriesWriter _writer = new(facts, changes);
     private readonly SeriesViews _views = new(facts, targets);
-    private readonly HashSet<(ulong, ulong, ulong)> _made = []; // looked up only
+
+    /// <summary>The series that this transaction makes, which the table does not show yet; looked up only.</summary>
+    private readonly HashSet<(ulong Repo, ulong Image, ulong Group)> _made = [];
 
     private BackupTable Table => facts.Store.Backups;
 
+    /// <summary>Deletes the plan if its target is gone, and makes the series of a group's plan.</summary>
     public void Tend(PlanRecord plan)
     {
         if (!targets.Exists(plan)) { changes.Delete(BackupKeys.Plan(plan.Id)); }
@@ -28,6 +31,8 @@ internal sealed class SeriesCare(MonFacts facts, SeriesTargets targets, MonChang
         }
     }
 
+    /// <summary>Makes the series that plans want for an image, and removes the snapshots that no series names.
+    /// </summary>
     /// <param name="concerned">Gets the series of the image.</param>
     public void TendImage(ulong id, SortedSet<ulong> concerned)
     {
@@ -42,6 +47,8 @@ internal sealed class SeriesCare(MonFacts facts, SeriesTargets targets, MonChang
         _writer.Release(id, one => !SeriesWriter.Names(Table.Series.GetValueOrDefault(one.HeldBy), one));
     }
 
+    /// <summary>Deletes the series if its target is gone, revokes the job of a silent worker, and follows the plan.
+    /// </summary>
     public void Tend(SeriesRecord old)
     {
         if (!targets.Exists(old))
@@ -62,9 +69,12 @@ internal sealed class SeriesCare(MonFacts facts, SeriesTargets targets, MonChang
         bool wasPlanned = series.Planned;
         series.Planned = targets.PlanOf(series) is not null;
         bool isEmptied = targets.FindImage(series.Image) is { IsEmptied: true } || targets.ImagesOf(series).Count == 0;
-        if (isEmptied ? BackupTable.HeldBy(series).Any() : wasPlanned && !series.Planned)
+        bool hasPlanEnded = wasPlanned && !series.Planned;
+        bool mustLetGo = isEmptied ? BackupTable.HeldBy(series).Any() : hasPlanEnded;
+        if (mustLetGo)
         {
-            (series.Base, series.Worker) = (null, ByteString.Empty);
+            series.Base = null;
+            series.Worker = ByteString.Empty;
             SeriesReset.DropWaiting(series, held => isEmptied || !held.Asked);
             SeriesReset.ClearTrouble(series);
         }
@@ -75,28 +85,33 @@ internal sealed class SeriesCare(MonFacts facts, SeriesTargets targets, MonChang
             if (series.Base is { } old && old.Images.Any(id => KeepsRemovedParent(id, old.Id))) { series.Base = null; }
         }
         // A job fails when its image goes to the trash, and no later one would clear that.
-        if (series.TroubleKind is JobKind.Backup ? targets.WhyIdle(series) is not null
-            : series.TroubleKind is JobKind.Verify && targets.FindImage(series.Image) is { IsNamed: false })
+        bool isNeverRepeated = series.TroubleKind switch
         {
-            SeriesReset.ClearTrouble(series);
-        }
+            JobKind.Backup => targets.WhyIdle(series) is not null,
+            JobKind.Verify => targets.FindImage(series.Image) is { IsNamed: false },
+            _ => false,
+        };
+        if (isNeverRepeated) { SeriesReset.ClearTrouble(series); }
     }
 
     /// <summary>True for a snapshot of a clone that was flattened later, and whose parent is removed.</summary>
     private bool KeepsRemovedParent(ulong id, ulong snapshot) => targets.FindImage(id) is { FlattenedAt: > 0 } image
         && image.AncestorsOf(snapshot).Any(ancestor => targets.FindImage(ancestor.Image) is null);
 
-    private bool HasRoom() => Table.Series.Count + _made.Count < BackupLimits.Series
-        && facts.SmallestStore() is var store && store.RecordBytes <= RecordBudget.FullFrom(store.LogBytes);
+    private bool HasRoomForSeries()
+    {
+        if (Table.Series.Count + _made.Count >= BackupLimits.Series) { return false; }
+        (long recordBytes, long logBytes, _) = facts.SmallestStore();
+        return recordBytes <= RecordBudget.FullFrom(logBytes);
+    }
 
+    /// <summary>Makes a series if a plan covers the target, and that has something to back up.</summary>
     private void Make(ulong repo, ulong image, ulong group)
     {
         SeriesRecord target = new() { Repo = repo, Image = image, Group = group };
-        if (targets.PlanOf(target) is null || targets.WhyIdle(target) is not null
-            || !HasRoom() || !_made.Add((repo, image, group)))
-        {
-            return;
-        }
+        if (targets.PlanOf(target) is null || targets.WhyIdle(target) is not null) { return; }
+        if (!HasRoomForSeries()) { return; }
+        if (!_made.Add((repo, image, group))) { return; }
         changes.Put(new SeriesRecord(_writer.New(repo, image, group, now.WallMillis)) { Planned = true });
     }
 }

@@ -5,11 +5,16 @@ using Google.Protobuf;
 
 namespace Fastblock.Roles.Mon.Backups;
 
-/// <summary>The ways in which a series forgets. Each changes the copy that it is given.</summary>
+/// <summary>Clears parts of a series' record. Each method changes the copy that it is given.</summary>
 internal static class SeriesReset
 {
-    public static void ClearTrouble(SeriesRecord series) =>
-        (series.Trouble, series.TroubleKind, series.TroubleOfRepo, series.LacksRoom) = ("", JobKind.None, false, false);
+    public static void ClearTrouble(SeriesRecord series)
+    {
+        series.Trouble = "";
+        series.TroubleKind = JobKind.None;
+        series.TroubleOfRepo = false;
+        series.LacksRoom = false;
+    }
 
     public static void DropWaiting(SeriesRecord series, Func<HeldSnapshots, bool> isMeant)
     {
@@ -20,7 +25,10 @@ internal static class SeriesReset
     public static void DropFolder(SeriesRecord series)
     {
         if (series.State.ProtectedMs != 0) { series.CreatedMs = series.State.ProtectedMs; }
-        (series.Folder, series.Base, series.State, series.VerifyAsked) = ("", null, new SeriesState(), false);
+        series.Folder = "";
+        series.Base = null;
+        series.State = new SeriesState();
+        series.VerifyAsked = false;
         series.Removals.Clear();
         if (series.TroubleKind is not JobKind.Backup) { ClearTrouble(series); }
     }
@@ -28,7 +36,8 @@ internal static class SeriesReset
     /// <summary>Ends the job. A series that writes backups also begins a new folder.</summary>
     public static void StartOver(SeriesRecord series)
     {
-        (series.Worker, series.Accepted) = (ByteString.Empty, 0);
+        series.Worker = ByteString.Empty;
+        series.Accepted = 0;
         if (series.Role is not (SeriesRole.Primary or SeriesRole.Demoting)) { return; }
         DropFolder(series);
         series.Waiting.Clear();

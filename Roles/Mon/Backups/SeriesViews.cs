@@ -30,6 +30,7 @@ internal sealed class SeriesViews(MonFacts facts, SeriesTargets targets)
         };
     }
 
+    /// <summary>Describes a job to its worker, which learns only of the snapshots that it can use.</summary>
     public JobOrder OrderOf(SeriesRecord series, LeaderTime now)
     {
         SeriesRecord usable = WithUsableWaiting(series);
@@ -57,7 +58,11 @@ internal sealed class SeriesViews(MonFacts facts, SeriesTargets targets)
     }
 
     /// <summary>True if all the snapshots exist, and no recovery may have changed them.</summary>
-    public bool IsUsable(HeldSnapshots? held) => held is not null && held.Images.All(image =>
-        facts.Map.Snapshots.Find(new ImageId(image), held.Id) is { } snapshot
-        && (!UnsafeBases.Contain(facts.Map, snapshot) || Sabotage.Is(SabotageKind.UnsafeBaseUsed)));
+    public bool IsUsable(HeldSnapshots? held) => held is not null && held.Images.All(image => IsUsable(image, held.Id));
+
+    private bool IsUsable(ulong image, ulong id)
+    {
+        if (facts.Map.Snapshots.Find(new ImageId(image), id) is not { } snapshot) { return false; }
+        return !UnsafeBases.Contain(facts.Map, snapshot) || Sabotage.Is(SabotageKind.UnsafeBaseUsed);
+    }
 }

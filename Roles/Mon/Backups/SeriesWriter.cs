@@ -44,17 +44,19 @@ internal sealed class SeriesWriter(MonFacts facts, MonChanges changes)
     /// ordinary ones.</summary>
     public void Release(ulong id, Func<SnapshotRecord, bool> isFree)
     {
-        ulong[] free = [.. facts.Map.Snapshots.Of(id, 0).Where(one => one.HeldBy != 0 && isFree(one))
-            .Select(one => one.Id).Where(one => changes.Entries.GetValueOrDefault(MapKeys.Snapshot(id, one)) is null)];
+        ulong[] free = [.. facts.Map.Snapshots.Of(id, 0)
+            .Where(one => one.HeldBy != 0 && isFree(one))
+            .Select(one => one.Id)
+            .Where(one => changes.Entries.GetValueOrDefault(MapKeys.Snapshot(id, one)) is null)];
+        if (free.Length == 0 || changes.NewestImage(id) is not { } image) { return; }
         // A rollback may be reading the snapshot.
-        if (free.Length > 0 && changes.NewestImage(id) is { } image
-            && image.Unfinished?.Kind is not UnfinishedKind.Rollback && RestoredStore.WhyKeepsAll(facts.Store) is null
-            && LockWitnesses.WhyNotRemove(facts, image.Id) is null)
-        {
-            changes.PutWithout(image, free);
-        }
+        if (image.Unfinished?.Kind is UnfinishedKind.Rollback) { return; }
+        if (RestoredStore.WhyKeepsAll(facts.Store) is not null) { return; }
+        if (LockWitnesses.WhyNotRemove(facts, image.Id) is not null) { return; }
+        changes.PutWithout(image, free);
     }
 
+    /// <param name="changed">The new record of the series; null = it is deleted.</param>
     private void ReleaseAll(ulong id, SeriesRecord? changed)
     {
         if (!facts.Store.Backups.Series.TryGetValue(id, out SeriesRecord? old)) { return; }

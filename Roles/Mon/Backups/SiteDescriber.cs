@@ -27,7 +27,8 @@ internal sealed class SiteDescriber(MonFacts facts, SeriesTargets targets)
     /// <returns>Null if the description has changed since its first part was read.</returns>
     public async ReactorTask<SiteResult?> ReadAsync(SiteRequest request, long wallMillis)
     {
-        if (request.Offset == 0 && _asOf != (Table, facts.Store.Revision))
+        bool isFirstPart = request.Offset == 0;
+        if (isFirstPart && _asOf != (Table, facts.Store.Revision))
         {
             _bytes = (await DescribeAsync()).ToByteArray();
             _asOf = (Table, facts.Store.Revision);
@@ -36,9 +37,11 @@ internal sealed class SiteDescriber(MonFacts facts, SeriesTargets targets)
             _hash = ByteString.CopyFrom(hash);
         }
         bool isSame = request.Sha256 == _hash;
-        if (request.Offset != 0 && (!isSame || request.Offset < 0 || request.Offset > _bytes.Length)) { return null; }
-        int length = request.Offset == 0 && isSame ? 0
-            : Math.Min(MonLimits.ListedBytes, _bytes.Length - request.Offset);
+        bool isInside = request.Offset >= 0 && request.Offset <= _bytes.Length;
+        if (!isFirstPart && !(isSame && isInside)) { return null; }
+        // A worker that has this description already gets only the time.
+        bool isKnown = isFirstPart && isSame;
+        int length = isKnown ? 0 : Math.Min(MonLimits.ListedBytes, _bytes.Length - request.Offset);
         return new SiteResult
         {
             Sha256 = _hash,
@@ -82,9 +85,13 @@ internal sealed class SiteDescriber(MonFacts facts, SeriesTargets targets)
         return site;
     }
 
-    /// <summary>The hosts of a new cluster get their own keys.</summary>
-    private bool IsOfHost(ClientInfo client) => client.IsToken || (client.May & (ulong)AuthRight.Host) != 0
-        || (HostClients.HostOfWorker(client.Name) is { } host && HostClients.WorkerOf(Map.Clients, host) is not null);
+    /// <summary>True for a token, or the key of a host or of its worker. The hosts of a new cluster get their own.
+    /// </summary>
+    private bool IsOfHost(ClientInfo client)
+    {
+        if (client.IsToken || (client.May & (ulong)AuthRight.Host) != 0) { return true; }
+        return HostClients.HostOfWorker(client.Name) is { } host && HostClients.WorkerOf(Map.Clients, host) is not null;
+    }
 
     private static PoolRecord Describe(PoolInfo pool) => new()
     {
