@@ -1,27 +1,37 @@
 using System;
-using ZstdSharp.Unsafe;
+using System.Buffers;
+using System.IO;
+using System.IO.Compression;
 
 namespace Fastblock.Roles.Cli.Copy.Formats;
 
-/// <summary>Unpacks a qcow2 cluster that is compressed with zstd. The library's errors are numbers above any length.
-/// </summary>
-internal static unsafe class ZstdCluster
+/// <summary>Unpacks a qcow2 cluster that is compressed with zstd.</summary>
+internal static class ZstdCluster
 {
+    /// <summary>A frame that does not state its length makes the decoder allocate the window that it names. The limit
+    /// is 8 MiB, four times the largest cluster.</summary>
+    private const int MaxWindowLog2 = 23;
+
     /// <summary>Fills a whole cluster from one frame or several. Other bytes may follow them.</summary>
     public static bool TryUnpack(ReadOnlySpan<byte> packed, Span<byte> cluster)
     {
-        while (!cluster.IsEmpty && !packed.IsEmpty)
+        // TryDecompress would take the bytes after the last frame for a damaged one.
+        using ZstandardDecoder decoder = new(MaxWindowLog2);
+        try
         {
-            fixed (byte* from = packed, to = cluster)
+            while (!cluster.IsEmpty)
             {
-                nuint used = Methods.ZSTD_findFrameCompressedSize(from, (nuint)packed.Length);
-                if (used == 0 || used > (nuint)packed.Length) { return false; }
-                nuint made = Methods.ZSTD_decompress(to, (nuint)cluster.Length, from, used);
-                if (made > (nuint)cluster.Length) { return false; }
-                packed = packed[(int)used..];
-                cluster = cluster[(int)made..];
+                OperationStatus status = decoder.Decompress(packed, cluster, out int used, out int made);
+                if (status is not OperationStatus.Done) { return false; }
+                packed = packed[used..];
+                cluster = cluster[made..];
+                decoder.Reset();
             }
+            return true;
         }
-        return cluster.IsEmpty;
+        catch (Exception refusal) when (refusal is IOException or InvalidDataException)
+        {
+            return false; // the frame asks for a larger window, or for a dictionary
+        }
     }
 }
