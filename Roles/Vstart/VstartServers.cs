@@ -55,9 +55,7 @@ internal sealed class VstartServers(VstartDirectory directory)
     public static int CommandInForeground(params string[] arguments)
     {
         Console.Out.Flush();
-        using Process process = Process.Start(new ProcessStartInfo(OwnExecutable.Path, arguments))!;
-        process.WaitForExit();
-        return process.ExitCode;
+        return Process.Run(OwnExecutable.Path, arguments).ExitCode;
     }
 
     /// <summary>Prints one line for the operator. A terminal that has gone away must not stop the work.</summary>

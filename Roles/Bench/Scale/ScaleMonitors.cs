@@ -13,6 +13,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Bench.Measure;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Hosting;
+using Microsoft.Win32.SafeHandles;
 
 namespace Fastblock.Roles.Bench.Scale;
 
@@ -62,14 +63,12 @@ internal sealed class ScaleMonitors(string program) : IDisposable
 
     private static double Time(ProcessStartInfo start, string name)
     {
+        using SafeFileHandle nowhere = File.OpenNullHandle();
+        start.StandardOutputHandle = nowhere;
         long began = Stopwatch.GetTimestamp();
-        start.RedirectStandardOutput = true;
         try
         {
-            using Process command = Process.Start(start)!;
-            _ = command.StandardOutput.ReadToEnd();
-            command.WaitForExit();
-            return command.ExitCode == 0 ? Stopwatch.GetElapsedTime(began).TotalMilliseconds
+            return Process.Run(start).ExitCode == 0 ? Stopwatch.GetElapsedTime(began).TotalMilliseconds
                 : throw new OperatorException(ExitCode.Failed, $"'{name}' has failed");
         }
         catch (Win32Exception error) { throw new OperatorException(ExitCode.Failed, error.Message); }

@@ -95,9 +95,8 @@ internal sealed class FreezeHooks : IDisposable
         if (line is null) { return null; }
         try
         {
-            using Process shell = Process.Start("/bin/sh", ["-c", $"exec >&2; {line}"]);
-            shell.WaitForExit();
-            return shell.ExitCode == 0 ? null : $"{option} ended with exit code {shell.ExitCode}";
+            int code = Process.Run("/bin/sh", ["-c", $"exec >&2; {line}"]).ExitCode;
+            return code == 0 ? null : $"{option} ended with exit code {code}";
         }
         catch (Win32Exception failure) { return $"{option} could not be started: {failure.Message}"; }
     }

@@ -13,7 +13,7 @@ namespace Fastblock.Roles.Nvmf.Local;
 /// that outlive their service would hang the shutdown.</summary>
 internal sealed class HostShutdown(string socket, Log log)
 {
-    private const int AskMillis = 5000;
+    private const int AskSeconds = 5;
 
     /// <summary>The programs whose failure is logged already.</summary>
     private readonly HashSet<string> _failed = [];
@@ -47,23 +47,19 @@ internal sealed class HostShutdown(string socket, Log log)
     /// <returns>Its answer; null = none.</returns>
     private string? Ask(params string[] command)
     {
-        using Process ask = new();
-        ask.StartInfo = new ProcessStartInfo("nsenter", (string[])["--target=1", "--mount", .. command])
+        try
         {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        try { _ = ask.Start(); }
-        catch (Win32Exception failure) { return Fail(command[0], failure.Message); }
-        using StreamReader output = ask.StandardOutput, errors = ask.StandardError;
-        if (!ask.WaitForExit(AskMillis))
-        {
-            ask.Kill();
-            return Fail(command[0], $"no answer within {AskMillis / 1000} s");
+            ProcessTextOutput said = Process.RunAndCaptureText("nsenter", ["--target=1", "--mount", .. command],
+                TimeSpan.FromSeconds(AskSeconds));
+            string? answer = FirstLineOf(said.StandardOutput);
+            return answer is null or "offline" or "unknown"
+                ? Fail(command[0], FirstLineOf(said.StandardError) ?? answer) : answer;
         }
-        string? answer = output.ReadLine();
-        return answer is null or "offline" or "unknown" ? Fail(command[0], errors.ReadLine() ?? answer) : answer;
+        catch (Win32Exception failure) { return Fail(command[0], failure.Message); }
+        catch (TimeoutException) { return Fail(command[0], $"no answer within {AskSeconds} s"); }
     }
+
+    private static string? FirstLineOf(string text) => text.Length == 0 ? null : text.Split('\n')[0];
 
     private string? Fail(string program, string? why)
     {

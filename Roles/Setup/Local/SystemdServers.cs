@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.ComponentModel;
 using System.Diagnostics;
 using System.IO;
-using System.Threading.Tasks;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 
@@ -188,15 +187,8 @@ internal sealed class SystemdServers(HostLayout files) : HostServers(files)
     {
         try
         {
-            using Process process = Process.Start(new ProcessStartInfo(program, arguments)
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-            Task<string> error = process.StandardError.ReadToEndAsync();
-            string output = process.StandardOutput.ReadToEnd();
-            process.WaitForExit();
-            return (process.ExitCode, output, error.Result);
+            ProcessTextOutput said = Process.RunAndCaptureText(program, arguments);
+            return (said.ExitStatus.ExitCode, said.StandardOutput, said.StandardError);
         }
         catch (Win32Exception missing)
         {

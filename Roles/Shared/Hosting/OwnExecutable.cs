@@ -40,15 +40,14 @@ internal static class OwnExecutable
     /// a time-out.</summary>
     public static (int Code, string Output, string Error) Run(TimeSpan limit, string[] arguments)
     {
+        // Process.RunAndCaptureText would lose the messages of a command that is killed.
         using Process process = Process.Start(new ProcessStartInfo(Path, arguments)
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         })!;
         Task<string> error = process.StandardError.ReadToEndAsync(), output = process.StandardOutput.ReadToEndAsync();
-        bool hasEnded = process.WaitForExit(limit);
-        if (!hasEnded) { process.Kill(); }
-        process.WaitForExit();
-        return (hasEnded ? process.ExitCode : (int)ExitCode.Timeout, output.Result, error.Result);
+        ProcessExitStatus status = process.SafeHandle.WaitForExitOrKillOnTimeout(limit);
+        return (status.Canceled ? (int)ExitCode.Timeout : status.ExitCode, output.Result, error.Result);
     }
 }

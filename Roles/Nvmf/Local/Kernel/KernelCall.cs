@@ -35,6 +35,7 @@ internal static class KernelCall
     {
         try
         {
+            // Process.Run would wait for the killed child, which may stay in the kernel.
             using Process child =
                 Process.Start(new ProcessStartInfo(path, arguments) { RedirectStandardOutput = true })!;
             using StreamReader output = child.StandardOutput;
