@@ -1,8 +1,11 @@
 using System;
 using System.Globalization;
 using System.IO;
+using System.Linq;
+using System.Text;
 using System.Text.RegularExpressions;
 using Fastblock.Tests.E2e.Kit;
+using Fastblock.Tests.Unit.Config;
 using Xunit;
 
 namespace Fastblock.Tests.E2e;
@@ -18,6 +21,22 @@ public sealed class BinaryTests
         CommandResult libraries = Shell.Run("ldd", Binary.Path).Ok();
         Assert.DoesNotContain("coreclr", libraries.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("not found", libraries.Output, StringComparison.Ordinal);
+    }
+
+    /// <summary>One switch removes marks and deliberate defects. Only the marks have texts to look for.</summary>
+    [Fact]
+    public void The_executable_has_no_test_hooks()
+    {
+        string[] marks = [.. Directory.GetFiles(RepositoryFiles.PathOf("Raft"), "*.cs")
+            .SelectMany(file => Regex.Matches(File.ReadAllText(file), @"Reached\.Mark\(""([^""]+)""\)"))
+            .Select(call => call.Groups[1].Value)];
+        Assert.NotEmpty(marks);
+        byte[] executable = File.ReadAllBytes(Binary.Path);
+        Assert.True(Has("this command needs the program "), "the search finds no text at all");
+        Assert.DoesNotContain(marks, Has);
+
+        // The executable packs runs of zeros, and so the last byte of a text.
+        bool Has(string text) => executable.AsSpan().IndexOf(Encoding.Unicode.GetBytes(text).AsSpan(..^1)) >= 0;
     }
 
     [Fact]
