@@ -10,9 +10,10 @@ using Prometheus;
 
 namespace Fastblock.Roles.Shared.Metrics;
 
-/// <summary>Serves GET /metrics and GET /health over HTTP/1.1, one request per connection. HttpListener would add 3 MB
-/// to the binary. Runs on ordinary threads, never on a reactor. Everything that a peer can do is bounded: bytes and
-/// time of a request, and connections at a time. Anything beyond is closed.</summary>
+/// <summary>Serves GET /metrics and GET /health over HTTP/1.1, one request per connection. Kestrel would cost an idle
+/// OSD four more threads, and 6.5 MiB with a host as in CsiServer, or 1.3 MiB without one. Runs on ordinary threads,
+/// never on a reactor. Everything that a peer can do is bounded: bytes and time of a request, and connections at a
+/// time. Anything beyond is closed.</summary>
 internal sealed class MetricsServer : IDisposable
 {
     /// <summary>Maximum bytes of a request with all its headers; Prometheus sends some 200.</summary>
