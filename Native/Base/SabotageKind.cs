@@ -129,9 +129,6 @@ internal enum SabotageKind
     /// <summary>A leader believes a map from before a purge about images that its group does not know.</summary>
     PurgesForgotten,
 
-    /// <summary>A leader ignores which abilities the replicas have announced.</summary>
-    AbilitiesIgnored,
-
     /// <summary>Monitors remember the outcome of every command for ever.</summary>
     OutcomesKept,
 
@@ -309,9 +306,6 @@ internal enum SabotageKind
     /// <summary>A new monitor tells the others only about itself.</summary>
     FoundersUntold,
 
-    /// <summary>A monitor writes records without the fields that it does not know.</summary>
-    UnknownFieldsDropped,
-
     /// <summary>A write fails when the file system beneath the device is full.</summary>
     FullFileSystemFails,
 
@@ -323,9 +317,6 @@ internal enum SabotageKind
 
     /// <summary>A fenced host may open the image again at once.</summary>
     FenceForgotten,
-
-    /// <summary>A client that cannot encrypt may own an encrypted image.</summary>
-    PlainTextAccepted,
 
     /// <summary>The last key of an encrypted image can be removed.</summary>
     LastKeyRemoved,
@@ -982,12 +973,6 @@ internal enum SabotageKind
 
     /// <summary>A PG that is deeper than the band of an image neither cuts nor removes it.</summary>
     FreeingSkipsChild,
-
-    /// <summary>Clients without bands get the records of banded images.</summary>
-    BandShownToOld,
-
-    /// <summary>Clients without bands get the records of clones of banded images.</summary>
-    AncestorsBandIgnored,
 
     /// <summary>Every store gives its first banded image the same id.</summary>
     JumpNotRandom,

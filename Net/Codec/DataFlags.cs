@@ -20,24 +20,21 @@ internal enum DataFlags : byte
     /// are known by their sequence.</summary>
     Resent = 2,
 
-    /// <summary>Read only: a follower may serve the request, too. Only for an OSD that
-    /// has announced <see cref="HelloFeatures.ReplicaReads"/>.</summary>
+    /// <summary>Read only: a follower may serve the request, too.</summary>
     AnyReplica = 4,
 
     /// <summary>The image is a clone, and an ancestor may have data in the range. Holes that were never discarded are
     /// inherited.</summary>
     Inherits = 8,
 
-    /// <summary>The sender gets no newer map. The OSD serves the request although the PG has changed since. Only for an
-    /// OSD that has announced <see cref="HelloFeatures.HalfFailures"/>.</summary>
+    /// <summary>The sender gets no newer map. The OSD serves the request although the PG has changed since.</summary>
     OldMap = 16,
 
-    /// <summary>A follower shall pass the request on to its leader. Only for an OSD that has announced
-    /// <see cref="HelloFeatures.HalfFailures"/>.</summary>
+    /// <summary>A follower shall pass the request on to its leader.</summary>
     Forward = 32,
 
     /// <summary>The sender owns the image and reaches no monitor. The OSD tells the monitors that it lives. Needs the
-    /// right to write, and <see cref="HelloFeatures.HalfFailures"/>.</summary>
+    /// right to write.</summary>
     WithoutMonitors = 64,
 
     /// <summary>Discard and WriteZeroes: the clone was flattened. The PG ignores <see cref="Inherits"/> from now on,

@@ -27,8 +27,7 @@ internal enum DataOp : byte
     BlockMap = 7,
 
     /// <summary>Writes a part of one block if its present contents are the expected ones. The comparison and the write
-    /// are one step: no other change of the block comes between them. Only for an OSD that has announced
-    /// <see cref="HelloFeatures.CompareAndWrite"/>.</summary>
+    /// are one step: no other change of the block comes between them.</summary>
     CompareAndWrite = 8,
 
     /// <summary>Writes whole blocks of a clone if all of them are still inherited; otherwise the answer is Differs. It
@@ -46,7 +45,6 @@ internal enum DataOp : byte
     /// refuses them, too. Needs no session. Only in a cluster with the level of 0.5.0.</summary>
     Withdraw = 12,
 
-    /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.
-    /// Only for an OSD that has announced <see cref="HelloFeatures.ObjectLists"/>.</summary>
+    /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.</summary>
     ListObjects = 16,
 }

@@ -3,8 +3,8 @@ using Fastblock.Net.Proto;
 
 namespace Fastblock.Net.Rpc;
 
-/// <summary>The answer of a monitor that is older than a request. Commands recognise it by its words, also those of
-/// released versions, so the words must stay.</summary>
+/// <summary>The answer of a monitor that is older than a request. The commands of the next release recognise it by its
+/// words, so the words must stay.</summary>
 internal static class UnknownRequest
 {
     private const string Words = "does not know the command";
@@ -12,6 +12,13 @@ internal static class UnknownRequest
     public static ControlReply Reply() =>
         ControlCodec.Reply(ControlStatus.StatusInvalid, $"this monitor {Words}: it may be older than the program");
 
-    public static bool Is(ControlReply reply) =>
-        reply.Status is ControlStatus.StatusInvalid && reply.Text.Contains(Words, StringComparison.Ordinal);
+    /// <summary>Turns that answer into the refusal of all that needs an upgrade. Other replies stay.</summary>
+    public static ControlReply Explain(ControlReply reply)
+    {
+        bool isUnknown =
+            reply.Status is ControlStatus.StatusInvalid && reply.Text.Contains(Words, StringComparison.Ordinal);
+        return !isUnknown ? reply : ControlCodec.Reply(ControlStatus.StatusWrongState,
+            "the leading monitor is too old for this: upgrade the monitors; 'fastblock versions' lists them",
+            ErrorCode.UpgradeNeeded);
+    }
 }

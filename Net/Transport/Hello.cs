@@ -27,7 +27,7 @@ internal readonly record struct Hello
     /// <summary>Shard of the OSD that has made the connection; null = the same as <see cref="Shard"/>.</summary>
     public ushort? FromShard { get; init; }
 
-    /// <summary>Optional features; unknown bits are ignored.</summary>
+    /// <summary>Purpose of the connection, and settings of the sender. Unknown bits are ignored.</summary>
     public HelloFeatures Features { get; init; }
 
     /// <summary>Uuid of the cluster; Guid.Empty = not known yet (a first client contact),

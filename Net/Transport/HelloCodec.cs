@@ -36,7 +36,7 @@ internal static class HelloCodec
         BinaryPrimitives.WriteUInt16LittleEndian(to[8..], hello.Shard);
         BinaryPrimitives.WriteUInt16LittleEndian(to[10..], (ushort)((hello.FromShard + 1) ?? 0));
         BinaryPrimitives.WriteUInt32LittleEndian(to[12..], hello.Level);
-        BinaryPrimitives.WriteUInt64LittleEndian(to[16..], (ulong)hello.Features);
+        BinaryPrimitives.WriteUInt64LittleEndian(to[16..], (ulong)hello.Features | FeaturesForPrevious(hello.Role));
         _ = hello.Cluster.TryWriteBytes(to[32..], bigEndian: true, out _);
         _ = hello.Instance.TryWriteBytes(to[48..], bigEndian: true, out _);
         (to[64], to[65]) = ((byte)hello.Rdma, hello.IsControl ? (byte)1 : (byte)0);
@@ -72,4 +72,11 @@ internal static class HelloCodec
         };
         return true;
     }
+
+    private static ulong FeaturesForPrevious(PeerRole role) => role switch
+    {
+        PeerRole.Osd => Previous.OsdFeatures,
+        PeerRole.Mon => Previous.MonFeatures,
+        _ => Previous.ClientFeatures,
+    };
 }

@@ -14,9 +14,6 @@ internal static class Levels
     public const string PreviousRelease = "0.4.0";
     public const string OwnRelease = "0.5.0";
 
-    /// <summary>The newest feature of the previous release, which tells it from older ones.</summary>
-    private const HelloFeatures OfPreviousRelease = HelloFeatures.Sites;
-
     /// <returns>Null if this release works with the sender of a hello, otherwise the reason.</returns>
     public static string? WhyNot(in Hello peer)
     {
@@ -29,18 +26,18 @@ internal static class Levels
             PeerRole.Osd => $"osd.{peer.NodeId}",
             _ => "the client",
         };
-        return WhyNot(peer.Level, tellsNoFeatures ? OfPreviousRelease : peer.Features, name);
+        return WhyNot(peer.Level, tellsNoFeatures ? ulong.MaxValue : (ulong)peer.Features, name);
     }
 
     /// <returns>Null if this release works with a process that has announced these, otherwise the reason.</returns>
-    public static string? WhyNot(uint level, HelloFeatures features, string name)
+    public static string? WhyNot(uint level, ulong features, string name)
     {
         if (level > Own + 1)
         {
             return $"{name} runs a release of level {level}, which is too new for {OwnRelease} with level {Own}: "
                 + "upgrade one release at a time";
         }
-        if (level == Previous && !features.HasFlag(OfPreviousRelease))
+        if (level == Previous && Net.Previous.IsOlder(features))
         {
             return $"{name} runs a release before {PreviousRelease}, which is too old for {OwnRelease}: upgrade it to "
                 + $"{PreviousRelease} first";

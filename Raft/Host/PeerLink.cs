@@ -111,9 +111,6 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>Level that the peer announced on its last connection; null = it was never connected.</summary>
     public uint? Level { get; private set; }
 
-    /// <summary>True if both ends have <see cref="HelloFeatures.RoomLadder"/>.</summary>
-    public bool KnowsLadder => (_host.Options.Features & (Features ?? 0) & HelloFeatures.RoomLadder) != 0;
-
     /// <summary>Time at which the link went down.</summary>
     public long DownSince { get; private set; }
 
@@ -255,7 +252,7 @@ internal sealed partial class PeerLink : IConnectionHandler, IHeartbeatSlots
     /// <summary>Sends the grant in a frame without messages, unless a frame is about to leave.</summary>
     public void TellGrant()
     {
-        if (IsUp && _writer.IsEmpty && KnowsLadder) { SendFrame(); }
+        if (IsUp && _writer.IsEmpty && _host.HasSpares) { SendFrame(); }
     }
 
     private void SendFrame()

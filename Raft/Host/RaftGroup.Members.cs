@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
+using Fastblock.Net.Transport;
 using Fastblock.Raft.Host.Records;
 using Fastblock.Raft.Host.Wire;
 
@@ -121,6 +122,11 @@ internal sealed partial class RaftGroup
     public LogIndex LastCountedFor(NodeId member) => _node.IsReady && _node.PeerIndex(member) is >= 0 and int at
         && _node.Peers[at] is { IsVoter: true, NeedsState: true } ? _node.Commit : LastIndex;
 
+    /// <summary>True if this node and all other members have announced these bits. A member that was never reached has
+    /// announced nothing.</summary>
+    public bool HaveAllAnnounced(HelloFeatures features) => _host.Options.Features.HasFlag(features)
+        && Array.TrueForAll(_peers, peer => peer.Link.Features?.HasFlag(features) is true);
+
     /// <summary>True while the replica looks for its leader beyond the members that it
     /// knows: they may all be gone.</summary>
     internal bool IsSeeking => _isSeeking;
@@ -144,7 +150,6 @@ internal sealed partial class RaftGroup
         }
         if (_target is null || !_node.IsReady || now < _planAt) { return; }
         _planAt = now + _host.Options.HeartbeatNanos;
-        if (!_isTargetReached && !_node.Members.IsSame(_target) && MustHoldBack(now)) { return; }
         RaftMembers goal = Reachable(_target);
         Errno status = _node.PlanChange(goal, _known, now, out RaftMembers? next);
         _isTargetReached = status == Errno.None && next is null && goal == _target;
@@ -201,7 +206,7 @@ internal sealed partial class RaftGroup
     private void OnGreeted(PeerLink link, in RaftMessage message)
     {
         bool isWanted = IsLeader && message.Term >= _node.Term && IndexOf(link.Id) < 0 && _target is not null &&
-            IsNewEnough(link) && _target.IsMember(link.Id) && _target.InstanceOf(link.Id) == link.PeerInstance
+            _target.IsMember(link.Id) && _target.InstanceOf(link.Id) == link.PeerInstance
             && !_present.Contains(link.Id);
         if (!isWanted) { return; }
         _present.Add(link.Id);

@@ -217,13 +217,7 @@ internal sealed partial class RaftGroup : IHeartbeatView
         }
         NodeId to = _node.Successor(isEnding, _host.Reactor.NowNanos);
         if (to.IsNone) { return false; }
-        // An older version would hand the leadership back to the preferred leader, however shunned that is.
-        for (int i = 0; i < _peers.Length && _host.IsShunned; i++)
-        {
-            isEnding[i] |= !_peers[i].Link.Condition.HeedsShunning && _peers[i].Link.Id != Config.Preferred;
-        }
-        NodeId keeper = _node.Successor(isEnding, _host.Reactor.NowNanos);
-        _ = TransferLeadership(keeper.IsNone ? to : keeper); // Busy: wait for the previous transfer
+        _ = TransferLeadership(to); // Busy: wait for the previous transfer
         return true;
     }
 

@@ -91,6 +91,9 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
     /// <summary>Returns why a peer that was dialled is not used, or null. The role judges those that dial in.</summary>
     public Func<Hello, string?>? WhyTooOld { get; set; }
 
+    /// <summary>True if members may be spare (<see cref="VoterRoom"/>). A monitor takes every entry.</summary>
+    internal bool HasSpares => Options.Role is PeerRole.Osd;
+
     /// <summary>Null = links and opened groups need no leave.</summary>
     public ILinkGate? Gate { get; init; }
 

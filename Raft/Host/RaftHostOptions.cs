@@ -19,11 +19,8 @@ internal sealed record RaftHostOptions
     public required Guid Cluster { get; init; }
     public ushort Shard { get; init; }
 
-    /// <summary>Hello.Features of this node's connections: the features that it understands.</summary>
+    /// <summary>Hello.Features of this node's connections.</summary>
     public HelloFeatures Features { get; init; }
-
-    /// <summary>Features that all members must have announced before a group's members change; 0 = none.</summary>
-    public HelloFeatures MemberFeatures { get; init; }
 
     /// <summary>Keys of this node and its peers, by which connections are renewed; null = it knows no keys.</summary>
     public IPeerKeys? Keys { get; init; }

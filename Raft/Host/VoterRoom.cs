@@ -58,18 +58,14 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
         }
     }
 
-    /// <summary>True if every full voter that the group cannot spare still grants room for relief. An older version
-    /// would take such entries beyond its room, and fill its log.</summary>
+    /// <summary>True if every full voter that the group cannot spare still grants room for relief.</summary>
     public bool TakesRelief
     {
         get
         {
             for (int i = 0; i < group.Peers.Length; i++)
             {
-                if (IsFullVoter(i) && !IsSpare(i) && (!KnowsLadder(i) || group.Peers[i].Link.GrantBlocks <= 1))
-                {
-                    return false;
-                }
+                if (IsFullVoter(i) && !IsSpare(i) && group.Peers[i].Link.GrantBlocks <= 1) { return false; }
             }
             return true;
         }
@@ -84,7 +80,6 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
             Span<bool> counts = stackalloc bool[group.Peers.Length];
             for (int i = 0; i < counts.Length; i++)
             {
-                if (IsFullVoter(i) && IsOverbooked(i) && !KnowsLadder(i)) { return false; }
                 counts[i] = group.Peers[i].IsReachable && !IsOverbooked(i);
             }
             return node.IsMajority(!IsSelfOverbooked, counts);
@@ -117,11 +112,11 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
         }
     }
 
-    /// <summary>True if the group commits without a member, and that member knows what this means.</summary>
+    /// <summary>True if the group commits without a member.</summary>
     public bool IsSpare(int at)
     {
         bool isVoter = node.Peers[at].IsVoter;
-        if ((isVoter && IsFit(at)) || !KnowsLadder(at)) { return false; }
+        if ((isVoter && IsFit(at)) || !host.HasSpares) { return false; }
         if (!isVoter || Sabotage.Is(SabotageKind.AllFollowersSpare)) { return true; }
         Span<bool> counts = stackalloc bool[group.Peers.Length];
         for (int i = 0; i < counts.Length; i++)
@@ -149,8 +144,5 @@ internal sealed class VoterRoom(RaftHost host, RaftGroup group, RaftNode node)
     private bool IsFullVoter(int at) =>
         group.Peers[at] is { Link.IsFull: true, IsReachable: true } && node.Peers[at].IsVoter;
 
-    /// <summary>A full follower of release 0.2.0 or earlier never says that it takes overwrites.</summary>
     private bool IsOverbooked(int at) => group.Peers[at].Link is { IsFull: true, TakesOverwrites: false };
-
-    private bool KnowsLadder(int at) => group.Peers[at].Link.KnowsLadder;
 }

@@ -12,15 +12,12 @@ internal static class DefaultShardsCommand
     public static Command Create()
     {
         Argument<uint> count = new("N") { Description = "As many cores can serve one OSD." };
-        Option<bool> drop = ShardOptions.DropOldClients();
         ManualCommand command = new("default-shards", "Set the number of shards of new OSDs. Others keep theirs.",
             "fastblock osd default-shards 4");
         command.Arguments.Add(count);
-        command.Options.Add(drop);
         return command.Does(parsed => ClusterSession.Run(parsed, async session =>
         {
-            DefaultShardsRequest request =
-                new() { Shards = parsed.GetRequiredValue(count), DropOldClients = parsed.GetValue(drop) };
+            DefaultShardsRequest request = new() { Shards = parsed.GetRequiredValue(count) };
             _ = await session.AskAsync(new ControlRequest { DefaultShards = request }, "osd default-shards");
             CommandOutput.Print(session.Json, json =>
             {

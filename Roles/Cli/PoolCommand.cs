@@ -178,8 +178,8 @@ internal static class PoolCommand
                 pool.DeviceClass.Length > 0 ? pool.DeviceClass : "any", PeriodText.Format(pool.GraceMillis),
                 PeriodText.Format(pool.MaxLockMillis), LimitText.OfQuota(pool.MaxProvisionedBytes),
                 LimitText.OfQuota(pool.MaxUsedBytes) + (pool.IsFull ? ", full" : ""),
-                pool.IsSplitting ? $"to {pool.WantedPgCount}" : !pool.HasAutoPgs ? "-"
-                    : pool.IsHeld ? "held" : "auto", pool.IsTenant ? TenantPart.Format(pool.TenantPerMille) : "-",
+                pool.IsSplitting ? $"to {pool.WantedPgCount}" : pool.HasAutoPgs ? "auto" : "-",
+                pool.IsTenant ? TenantPart.Format(pool.TenantPerMille) : "-",
                 pool.HasBands ? "on" : "off");
         }
         table.WriteTo(output);
@@ -197,7 +197,7 @@ internal static class PoolCommand
             json.WriteNumber("pgs", map.CountPgs(pool.Id));
             json.WriteNumber("pgs_wanted", int.Max(pool.PgCount, pool.WantedPgCount));
             json.WriteBoolean("pgs_auto", pool.HasAutoPgs);
-            json.WriteBoolean("held", pool.IsHeld);
+            json.WriteBoolean("held", false); // released, and no pool is held any more
             json.WriteBoolean("bands", pool.HasBands);
             json.WriteNumber("object_bytes", pool.ObjectBytes);
             json.WriteString("failure_domain", ConfigKey.Lower(pool.FailureDomain));

@@ -36,10 +36,9 @@ internal static class PoolSetCommand
         };
         Option<string?> bands = new("--bands")
         {
-            Description = "Limit each new image to as many PGs as suit its size. Clients before 0.4.0 do not see it.",
+            Description = "Limit each new image to as many PGs as suit its size.",
             HelpName = "on|off",
         };
-        Option<bool> force = new("--force") { Description = "Split although that ends the I/O of older clients." };
         Option<bool> check = new("--check") { Description = "Only show how much would be copied." };
         Option<string?> grace = PeriodText.Option("--grace",
             "Time for which 'image rm' keeps images in the trash, such as 7d; 0 = it frees them at once.");
@@ -51,7 +50,7 @@ internal static class PoolSetCommand
             "fastblock pool set vol --pgs auto", "fastblock pool set vol --tenant 2% --max-used 500G");
         set.Arguments.Add(name);
         foreach (Option option in
-            (Option[])[replicas, domain, deviceClass, lessSafety, pgs, bands, force, check, grace, maxLock])
+            (Option[])[replicas, domain, deviceClass, lessSafety, pgs, bands, check, grace, maxLock])
         {
             set.Options.Add(option);
         }
@@ -72,7 +71,6 @@ internal static class PoolSetCommand
                 CheckOnly = parsed.GetValue(check),
                 Pgs = ParsePgs(parsed.GetValue(pgs)),
                 AutoPgs = parsed.GetValue(pgs) == "auto",
-                Force = parsed.GetValue(force),
             };
             if (parsed.GetValue(bands) is { } choice)
             {
@@ -93,7 +91,6 @@ internal static class PoolSetCommand
             return ClusterSession.Run(parsed, async session =>
             {
                 if (part is not null) { await TenantOptions.CheckAsync(session, request.Name, part.Value, quota); }
-                if (request.Bands) { await SpreadOption.RequireBandsAsync(session); }
                 PoolSetResult result = (await session.AskAsync(new ControlRequest { PoolSet = request },
                     $"pool '{request.Name}' was not changed")).PoolSetResult;
                 if ((keep.HasGraceMs || keep.HasMaxLockMs) && !request.CheckOnly)
@@ -138,10 +135,5 @@ internal static class PoolSetCommand
             : request.Pgs > 0 ? $"{set} to {request.Pgs} PGs; 'fastblock pool ls' shows how many it has"
             : request.AutoPgs ? $"{set} to get PGs as it needs them" : set);
         foreach (string wait in result.WaitsFor) { output.WriteLine($"some replicas wait for {wait}"); }
-        if (request.Bands) { output.WriteLine("clients before 0.4.0 do not find images that have a band"); }
-        if (result.Hides)
-        {
-            output.WriteLine($"clients before 0.3.0 {(request.CheckOnly ? "would " : "")}no longer find this pool");
-        }
     }
 }

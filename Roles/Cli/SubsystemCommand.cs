@@ -133,12 +133,6 @@ internal static class SubsystemCommand
     private static async ReactorTask<ExitCode> CreateAsync(ClusterSession session, SubsystemCreateRequest request,
         List<string> secured, Creation creation)
     {
-        if (request.Pool.Length > 0 && await session.Calls.TryAsync(new() { PoolParts = new() { Name = request.Pool } })
-            is { Code: ErrorCode.UpgradeNeeded })
-        {
-            throw new OperatorException(ExitCode.Permission, "the leading monitor would ignore --pool: upgrade it")
-            { Reason = ErrorCode.UpgradeNeeded };
-        }
         SubsystemResult? made = null;
         bool existed = await creation.RunAsync(
             async () => (made = FindSame(await session.MapAsync(), request)) is not null,

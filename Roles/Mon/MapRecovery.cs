@@ -68,7 +68,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
     /// <summary>The command that recovered the map, and its answer: the command may be repeated.</summary>
     private (ByteString Client, ulong Sequence, ControlReply Reply)? _recovered;
 
-    private sealed record RefusedOsd(NetAddress Address, ulong Epoch, ulong Features, long ShardBytes);
+    private sealed record RefusedOsd(NetAddress Address, ulong Epoch, uint Level, long ShardBytes);
 
     /// <summary>Carries the request out, or says why it is not needed.</summary>
     public void OnRequest(ControlSession session, ulong id, ControlRequest request)
@@ -128,7 +128,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         }
         if (_refusedOsds.Count < ClusterLimits.MaxOsds || _refusedOsds.ContainsKey(boot.Id))
         {
-            _refusedOsds[boot.Id] = new RefusedOsd(address, request.KnownEpoch, boot.Features,
+            _refusedOsds[boot.Id] = new RefusedOsd(address, request.KnownEpoch, boot.Level,
                 boot.SizeBytes / Math.Max(1, boot.Shards));
         }
     }
@@ -244,11 +244,10 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
             newest = await MonMapCopy.OfAsync(_store, NewSteps());
         }
         newest.Steps = NewSteps();
-        if (!request.Force && !leadership.Group!.CanAll(HelloFeatures.RaisedRevisions))
+        if (!request.Force && !leadership.Group!.HaveAllAnnounced(HelloFeatures.None))
         {
             return ControlCodec.Reply(ControlStatus.StatusWrongState,
-                "start all monitors, upgraded to this version, and try again; "
-                + "--force continues without those that are lost for good");
+                "start all monitors, and try again; --force continues without those that are lost for good");
         }
         if (newest.NeedsKeys && _store.Map.Cluster!.Authority.IsNone)
         {
@@ -394,7 +393,7 @@ internal sealed class MapRecovery(Reactor reactor, MonFacts facts, Leadership le
         MonMapCopy? best = null;
         foreach ((uint id, RefusedOsd osd) in _refusedOsds
             .Where(one => takesLater || _store.Map.TryGetOsd(new OsdId(one.Key), out _))
-            .OrderByDescending(one => (one.Value.Epoch, one.Value.Features, one.Value.ShardBytes)).ToArray())
+            .OrderByDescending(one => (one.Value.Epoch, one.Value.Level, one.Value.ShardBytes)).ToArray())
         {
             if (!leadership.IsRunning || best?.Epoch >= osd.Epoch) { break; }
             MonMapCopy? copy = await FetchCopyAsync(id, osd.Address);

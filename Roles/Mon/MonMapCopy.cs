@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Migration;
 using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
@@ -27,7 +28,7 @@ internal sealed class MonMapCopy(uint? osd)
 
     private readonly SortedDictionary<string, byte[]> _records = new(StringComparer.Ordinal);
     private readonly ClusterMap _map = new();
-    private string _version = ProductVersion.Unreported;
+    private string _version = "";
     private bool _hasLabels;
 
     public uint? Osd { get; } = osd;
@@ -145,8 +146,7 @@ internal sealed class MonMapCopy(uint? osd)
         return string.Join(", ", others);
     }
 
-    /// <summary>True if the copy has clients and their rights, or could have some. OSDs of older versions keep
-    /// none.</summary>
+    /// <summary>True if the copy has clients and their rights, or could have some.</summary>
     public bool NeedsKeys => _map.Cluster!.Auth is not AuthMode.AuthOff;
 
     /// <summary>Returns the cluster's own record. The list of the monitors stays: their own log decides about that. So
@@ -155,8 +155,7 @@ internal sealed class MonMapCopy(uint? osd)
     {
         Mons = own.Mons,
         // The store keeps its repositories, also if they are newer than the copy.
-        Flags = _map.Cluster.Flags
-            | (own.Has(ClusterFlag.Sites) ? (ulong)ClusterFlag.Sites | (ulong)ClusterFlag.Snapshots : 0),
+        Flags = _map.Cluster.Flags | MonMigration.Flags | (own.Flags & (ulong)ClusterFlag.Sites),
         Authority = own.Authority,
         Auth = NeedsKeys && !own.Authority.IsNone ? _map.Cluster.Auth : own.Auth,
     };
@@ -174,7 +173,7 @@ internal sealed class MonMapCopy(uint? osd)
             if (pg.Reported is not { } reported || Sabotage.Is(SabotageKind.RecoveredMembersTrusted)) { continue; }
             string key = MapKeys.Pg(pg.Id);
             PgInfo unconfirmed = pg with { Reported = reported with { IsUnconfirmed = true } };
-            _records[key] = RecordFields.Keep(key, _records[key], unconfirmed.ToBytes());
+            _records[key] = unconfirmed.ToBytes();
         }
         List<(string, byte[]?)> records = [];
         await new DroppedImages(_map, store, isLocked).AddToAsync(_records, records, Steps);
@@ -226,11 +225,9 @@ internal sealed class MonMapCopy(uint? osd)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (owned.Contains(key)) { records.Add((key, value)); }
         }
-        if (!_map.Labels.Records.IsEmpty) { records.Add((StoreKeys.HadLabels, [1])); }
     }
 
-    /// <summary>False if the copy has no records of NVMe over Fabrics. OSDs of older versions do not keep
-    /// any.</summary>
+    /// <summary>False if the copy has no records of NVMe over Fabrics. OSDs of 0.1.0 stored none.</summary>
     private bool HasFabrics => _map.Fabrics.Subsystems.Count + _map.Fabrics.Gateways.Count > 0;
 
     private static bool IsOfFabrics(string key) => MapKeys.TryParseSubsystem(key, out _)

@@ -35,7 +35,7 @@ internal sealed partial class MonServer
                 _watches.Extend(session, id, request.Watch);
                 return;
             case ControlRequest.CommandOneofCase.Watch:
-                ulong known = Math.Max(request.KnownEpoch, request.Watch.FromRevision); // 0.1.0 names only the latter
+                ulong known = Math.Max(request.KnownEpoch, request.Watch.FromRevision);
                 if (IsLeader && !IsStoreOld && _oldStore.HearsOfOther(known, request.KnownEra, caller))
                 {
                     session.Reply(id, ControlCodec.Reply(ControlStatus.StatusAgain,
@@ -113,10 +113,10 @@ internal sealed partial class MonServer
         Enqueue(DecideAsync, session, id, request, caller);
     }
 
-    /// <summary>Lets the owner of a single image, or an older client, pass the queue.</summary>
+    /// <summary>Lets the owner of a single image pass the queue.</summary>
     private bool TryRenewAtOnce(ImageRenewRequest one, Caller caller)
     {
-        ImagesRenewRequest all = new() { Instance = one.Instance, Version = one.Version, Features = one.Features };
+        ImagesRenewRequest all = new() { Instance = one.Instance, Version = one.Version };
         all.Renewals.Add(one);
         return _commands.Evaluate(new() { ImagesRenew = all }, caller, _reactor.NowNanos, _reactor.Clock.WallMillis)
             .Reply.ImagesRenewResult is { AskSingly.Count: 0 };
@@ -275,7 +275,6 @@ internal sealed partial class MonServer
                 Leader = isSelf,
                 InQuorum = mon.IsMember && (isSelf || seen[..count].Contains(new NodeId(mon.Id.Value))),
                 UpToDate = isSelf || IsUpToDate(mon),
-                Reports = (features & HelloFeatures.Reports) != 0,
                 State = mon.State,
                 OpenMetrics = (features & HelloFeatures.OpenMetrics) != 0,
             });

@@ -36,7 +36,7 @@ internal sealed partial class MonServer
     /// <summary>Features that this monitor announces. Without OpenSSL it cannot take part in a cluster with
     /// keys.</summary>
     private HelloFeatures OwnFeatures =>
-        (AnnouncedFeatures.OfMon & ~(_keys?.Own is null ? HelloFeatures.KeyRecords : 0))
+        (_keys?.Own is null ? 0 : HelloFeatures.KeyRecords)
         | (_options.HasOpenMetrics ? HelloFeatures.OpenMetrics : 0);
 
     /// <summary>Takes this monitor's key from the device, or makes one.</summary>
@@ -207,7 +207,7 @@ internal sealed partial class MonServer
             _log.Warn($"the cluster gets no keys: {missing}; 'fastblock auth enable' makes them later");
             return cluster;
         }
-        if (Group!.CanAll(HelloFeatures.KeyRecords)) { return Authority.Make(_store, changes, cluster, secrets); }
+        if (_facts.AllMonsKeepKeys()) { return Authority.Make(_store, changes, cluster, secrets); }
         changes.Put(StoreKeys.AuthorityWanted, [1]);
         return cluster;
     }
@@ -217,7 +217,7 @@ internal sealed partial class MonServer
     {
         bool isDue = _store.TryGet(StoreKeys.AuthorityWanted, out _) && _store.Map.Cluster is not null
             && _options.Secrets is not null && OpenSslLibrary.WhyMissing is null
-            && Group!.CanAll(HelloFeatures.KeyRecords);
+            && _facts.AllMonsKeepKeys();
         if (!isDue) { return null; }
         MonChanges changes = new(_store);
         changes.Delete(StoreKeys.AuthorityWanted);

@@ -4,6 +4,7 @@ using Fastblock.Raft;
 using Fastblock.Raft.Host;
 using Fastblock.Raft.Host.Records;
 using Fastblock.Raft.Host.Wire;
+using Fastblock.Roles.Migration;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 
@@ -66,7 +67,10 @@ internal sealed partial class MonServer
         _leadership.ReadyNanos = _reactor.NowNanos;
         // Applying, and waiting for the first commit, took time that must not count as silence of the others.
         _facts.ExtendGrace(_reactor.NowNanos);
-        if (_store.Map.Cluster is null) { _queue.EnqueueFirst(MakeCluster); }
+        if (_store.Map.Cluster is not { } cluster || MonMigration.Migrate(cluster) is not null)
+        {
+            _queue.EnqueueFirst(MakeCluster);
+        }
         // No permit and no step of a backup may come before the mark that this store may have gone back in time.
         if (_isTakingOver && (_store.Backups.Series.Count > 0 || PermitRules.HasAny(_store.Map)))
         {
@@ -110,9 +114,6 @@ internal sealed partial class MonServer
 
     private void FlushDisk()
     {
-        _disk.RefusesOlder = HasSnapshots || _store.Map.Cluster?.Has(ClusterFlag.Splits) == true;
-        _disk.HasSums = _store.Map.Cluster?.Has(ClusterFlag.Sums) == true;
-        _disk.HasSites = _store.Map.Cluster?.Has(ClusterFlag.Sites) == true;
         _ = _disk.TryFlush();
         if (_releaseWanted > 0 && _disk.DurableApplied > 0 && Group is not null && _installing is null)
         {

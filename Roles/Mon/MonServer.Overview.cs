@@ -47,7 +47,7 @@ internal sealed partial class MonServer
             overview = reply.OverviewResult;
             sight = sight with
             {
-                Gap = reply.Status is ControlStatus.StatusInvalid ? SightGap.LeaderOld : SightGap.LeaderSilent,
+                Gap = SightGap.LeaderSilent,
             };
         }
         else
@@ -100,8 +100,7 @@ internal sealed partial class MonServer
             ControlReply reply = await _dialer.AskMonAsync(leader,
                 new ControlRequest { MonMetrics = _facts.OwnMetrics },
                 _nextMetricsNotice);
-            // An older leader does not know the request.
-            if (reply.Status is ControlStatus.StatusOk or ControlStatus.StatusInvalid) { _metricsToldTerm = term; }
+            if (reply.Status is ControlStatus.StatusOk) { _metricsToldTerm = term; }
         }
     }
 }

@@ -7,6 +7,7 @@ using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Raft.Host.Records;
+using Fastblock.Roles.Migration;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
@@ -182,11 +183,17 @@ internal sealed partial class MonServer
         return levels;
     }
 
-    /// <summary>Makes the very first change: the cluster's own record.</summary>
+    /// <summary>Makes a leader's first change: the cluster's own record, if that is missing or needs a migration.
+    /// </summary>
     private MonChanges? MakeCluster()
     {
-        if (_store.Map.Cluster is not null) { return null; }
         MonChanges changes = new(_store);
+        if (_store.Map.Cluster is { } stored)
+        {
+            if (MonMigration.Migrate(stored) is not { } migrated) { return null; }
+            changes.Put(MapKeys.Cluster, migrated.ToBytes());
+            return changes;
+        }
         List<MonInfo> mons = [];
         foreach (MonIdentityMember member in _identity.Members)
         {
@@ -196,10 +203,9 @@ internal sealed partial class MonServer
             }
         }
         bool isOld = _options.ActsAsOlderRelease();
-        bool hasSums = !isOld && !Group!.HasOlderMember(HelloFeatures.BlockSums);
         ClusterInfo cluster = new()
         {
-            Flags = hasSums ? (ulong)ClusterFlag.Sums : 0,
+            Flags = MonMigration.Flags,
             Level = isOld || LevelsOfPeers().Contains(Levels.Previous) ? Levels.Previous : Levels.Own,
             WasMadeOpen = _identity.MakesOpen,
             Uuid = _cluster,

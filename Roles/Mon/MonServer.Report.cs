@@ -51,10 +51,6 @@ internal sealed partial class MonServer
         }
         // The next leader, and this one after its next election, know nothing.
         if (_leadership.LeaderAddress is not { } leader) { return; }
-        if (_host!.FindLink(Group!.LeaderHint)?.Features is not { } features || (features & HelloFeatures.Reports) == 0)
-        {
-            return;
-        }
         ServerReport report = Settings.Describe(Name);
         report.LogBytes = _diskLog!.TotalBytes;
         if (_reportedIn != LeaderMemory || !report.Equals(_reported)) { ReportAsync(leader, report).Start(); }

@@ -97,7 +97,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         {
             Steps = _queue.Steps,
             ListMons = ListMons,
-            AllMonsHave = features => Group!.CanAll(features),
+            AllMonsKeepKeys = () => Group!.HaveAllAnnounced(HelloFeatures.KeyRecords),
             AllMonsHaveOwnLevel = () => LevelsOfPeers().TrueForAll(level => level >= Levels.Own),
             ReadWallMillis = () => _reactor.Clock.WallMillis,
             HasRoomForSnapshots = () => _kv.LogBytes <= RecordBudget.ForImages(_facts!.SmallestStore().LogBytes),
@@ -158,8 +158,6 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     public Func<ControlRequest, ControlReply>? ProcessRequests { get; init; }
 
     public MonCounters Counters { get; } = new();
-
-    private bool HasSnapshots => _store.Map.Cluster?.Has(ClusterFlag.Snapshots) == true;
 
     private RaftGroup? Group => _leadership.Group;
 
@@ -408,11 +406,6 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
         }
         if (peer.Role is not (PeerRole.Client or PeerRole.Osd or PeerRole.Mon)) { return "unknown role"; }
         if (WhyNotByKey(in peer) is { } refusal) { return refusal; }
-        if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && HasSnapshots
-            && !peer.Features.HasFlag(HelloFeatures.Snapshots))
-        {
-            return SnapshotSwitch.TooOld($"mon.{peer.NodeId}");
-        }
         if (peer.Role is PeerRole.Mon && peer.Shard != NodeDialer.MonShard && WhyMonitorTooOld(peer) is { } tooOld)
         {
             return tooOld;
@@ -423,7 +416,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
     }
 
     private string? WhyMonitorTooOld(Hello mon) =>
-        ServerFeatures.WhyTooOld(_store.Map.Cluster, mon.Level, mon.Features, $"mon.{mon.NodeId}");
+        _store.Map.Cluster?.WhyNotLevel(mon.Level, $"mon.{mon.NodeId}");
 
     IConnectionHandler? IConnectionAcceptor.OnAccepted(IConnection connection)
     {

@@ -62,7 +62,7 @@ internal sealed class SnapshotService(Reactor reactor, MonFacts facts, MonUpkeep
         _nextChoresNanos = nowNanos + Units.NanosPerSecond;
         bool mayExpire = facts.Map.Snapshots.UptimeMillis > 0 || facts.Map.Clones.Hiding.Count > 0;
         if (mayExpire) { _ = queue.EnqueueOnce(ExpireAsync); }
-        if (facts.Map.Cluster?.Has(ClusterFlag.Snapshots) != true) { return; }
+        if (facts.Map.Cluster is null) { return; }
         _ = queue.EnqueueOnce(ScheduleAsync);
         if (facts.Map.Cluster.Has(ClusterFlag.Sites)) { _ = queue.EnqueueOnce(TendBackupsAsync); }
         Wake();

@@ -50,8 +50,7 @@ internal sealed class WatchService(Reactor reactor, MonStore store, Leadership l
         });
         MapView view = ViewOf(session);
         ref readonly Hello peer = ref session.Connection.PeerHello;
-        WatchScope scope = peer.Role is PeerRole.Client ? new(request, view, peer.Features, peer.Level)
-            : new(request, view, AnnouncedFeatures.OfClient);
+        WatchScope scope = new(request, view, peer.Role is PeerRole.Client ? peer.Level : Levels.Own);
         // A map that was sent with other rights has gaps, or too much.
         ulong from = request.View == view.Number ? request.FromRevision : 0;
         session.Tag = new Watcher(session, id, from, known.Epoch, scope)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
@@ -196,7 +197,7 @@ internal sealed class OsdHeartbeat
                 Machine = _options.Machine,
                 Disk = _options.Disk,
                 DeviceClass = _options.DeviceClass,
-                Features = (ulong)_options.Features,
+                Features = Previous.OsdFeatures,
                 Level = Levels.Own,
             },
         };
@@ -251,7 +252,7 @@ internal sealed class OsdHeartbeat
             Full = !_isComplete.AsSpan().Contains(false),
             LacksMargins = _options.IsOnBlockDevice && Spare is { LacksMargins: true },
             OpenMetrics = _options.HasOpenMetrics,
-            Features = (ulong)_options.Features,
+            Features = Previous.OsdFeatures,
             Metrics = _options.Metrics?.Invoke(),
             MemoryLimitBytes = _options.Memory.Bytes,
             MemoryOfMachine = _options.Memory.IsOfMachine,

@@ -304,7 +304,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         {
             OwnKey = _ownKey,
             Spare = Spare,
-            Witness = (_options.Features & HelloFeatures.Positions) != 0 ? _witness : null,
+            Witness = _witness,
             OnRefused = text => OnRefused?.Invoke(text),
         };
         _heartbeat.RunAsync().Start();
@@ -395,7 +395,6 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
             Cluster = Identity.Cluster,
             Instance = Identity.Device,
             Shard = peer.Shard,
-            Features = _options.Features,
         };
         target = _seats[0].Transport;
         if (peer.Version != Hello.CurrentVersion)

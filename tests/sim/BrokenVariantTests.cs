@@ -158,11 +158,6 @@ public sealed class BrokenVariantTests(ITestOutputHelper output)
         Expect(FixedSeeds.FindBug("oldmonitor", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
 
     [Theory]
-    [InlineData(nameof(SabotageKind.AbilitiesIgnored), 1, 20)]
-    public void The_versions_scenario_notices(string kind, ulong first, ulong last) =>
-        Expect(FixedSeeds.FindBug("versions", System.Enum.Parse<SabotageKind>(kind), first, last), kind);
-
-    [Theory]
     [InlineData(nameof(SabotageKind.OutcomesKept), 1, 8)]
     public void The_crash_cycle_scenario_notices(string kind, ulong first, ulong last) =>
         Expect(FixedSeeds.FindBug("crashes", System.Enum.Parse<SabotageKind>(kind), first, last), kind);

@@ -25,7 +25,6 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
     [InlineData(nameof(SabotageKind.LongWorkInOneStep), "not in range")]
     [InlineData(nameof(SabotageKind.MapEncodedForEach), "")]
     [InlineData(nameof(SabotageKind.FoundersUntold), "a leader")]
-    [InlineData(nameof(SabotageKind.UnknownFieldsDropped), "after OsdBoot")]
     [InlineData(nameof(SabotageKind.EchoesUnread), "")]
     [InlineData(nameof(SabotageKind.FenceForgotten), "StatusWrongState")]
     [InlineData(nameof(SabotageKind.DifferenceForgotten), "the late copy has written")]
@@ -66,9 +65,6 @@ public sealed class DirectedDefectTests(ITestOutputHelper output)
                 break;
             case SabotageKind.FoundersUntold:
                 new MonServerTests().New_monitors_tell_each_other_of_one_that_is_gone(seed: 1);
-                break;
-            case SabotageKind.UnknownFieldsDropped:
-                new MonUpgradeTests().Unknown_fields_survive_every_command();
                 break;
             case SabotageKind.EchoesUnread:
                 new LogDamageTests().Damaged_headers_are_restored_from_later_batches(neighbours: 1);

@@ -6,9 +6,8 @@ namespace Fastblock.Raft.Host.Peers;
 /// <param name="IsOnProbation">This node has lost the peer repeatedly. The fault may be this node's own.</param>
 /// <param name="IsAway">The peer has not answered for an election timeout.</param>
 /// <param name="IsSilent">The peer has not answered for seconds, even if connections to it come up.</param>
-/// <param name="HeedsShunning">The peer gives no leadership to a shunned node. Older versions do.</param>
 internal readonly record struct PeerCondition(bool IsShunned, bool IsSlow, bool IsOnProbation, bool IsAway,
-    bool IsSilent, bool HeedsShunning)
+    bool IsSilent)
 {
     /// <summary>True if a working leader may give way to the peer, where the map prefers it.</summary>
     public bool MayBePreferred => !IsShunned && !IsOnProbation && !IsSilent;

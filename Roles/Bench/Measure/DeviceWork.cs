@@ -34,7 +34,7 @@ internal sealed record DeviceWork(IReadOnlyList<DeviceCounts> Shards, string? Wh
                         ControlStatus.StatusPermission => "that takes an administrator's key",
                         ControlStatus.StatusNoConnection or ControlStatus.StatusTimeout =>
                             $"an OSD did not answer ({reply.Text})",
-                        _ => "an OSD is older than 0.3.0",
+                        _ => $"an OSD has refused ({reply.Text})",
                     };
                 }
                 return whyNot is null;

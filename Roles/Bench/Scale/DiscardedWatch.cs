@@ -24,7 +24,6 @@ internal sealed class DiscardedWatch : TimerEntry, IConnectionHandler
             Role = role,
             NodeId = role is PeerRole.Osd ? (uint)number : 0,
             Instance = instance,
-            Features = role is PeerRole.Osd ? 0 : AnnouncedFeatures.OfClient,
             IsControl = true,
         };
         ConnectSoon();

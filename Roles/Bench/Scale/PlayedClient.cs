@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
@@ -43,8 +44,8 @@ internal sealed class PlayedClient
             Image = _images[i],
             Instance = UuidBytes.ToBytes(_instance),
             Description = $"bench scale, client {_instance}",
-            KnowsEncryption = true,
-            MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
+            KnowsEncryption = Previous.Knows,
+            MoreFeatures = Previous.ClientFeatures,
         };
         _generations[i] = 0;
         _ = await _mons.AskRevisionAsync(_stage.Reactor.NowNanos + Stage.PatienceNanos);
@@ -62,7 +63,7 @@ internal sealed class PlayedClient
             Generation = _generations[i],
             Instance = UuidBytes.ToBytes(_instance),
             Version = ThisAssembly.Version,
-            Features = (ulong)AnnouncedFeatures.OfClient,
+            Features = Previous.ClientFeatures,
             Load = new IoLoad { Source = _images[i], Reads = 10, Writes = 10, ReadBytes = 1e5f, WriteBytes = 1e5f },
         };
         while (true)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
@@ -65,7 +66,7 @@ internal sealed class PlayedOsd(Stage stage, ClusterMap map)
             PublicAddress = address,
             ClusterAddress = address,
             Shards = (uint)map.Cluster!.Shards,
-            Features = (ulong)AnnouncedFeatures.OfOsd,
+            Features = Previous.OsdFeatures,
             Level = Levels.Own,
         };
         Boots = (await _mons.RequestAsync(new() { OsdBoot = boot }, Stage.PatienceNanos)).OsdBootResult?.Boots ?? Boots;
@@ -85,7 +86,6 @@ internal sealed class PlayedOsd(Stage stage, ClusterMap map)
                 SizeBytes = DeviceBytes,
                 UsedBytes = _stats.Count * Units.GiB,
                 Full = _isFullDue || beat % BeatsPerFullReport == 0,
-                WritesOnce = true,
                 HeardPeers = { _peers },
             };
             if (request.Full) { request.Pgs.AddRange(_stats); }

@@ -97,7 +97,7 @@ internal sealed class ScaleBench(Stage stage, ScaleMonitors mons, ScaleSite site
             while (next < total)
             {
                 ImageCreateRequest image =
-                    new() { Pool = Pool, Name = $"volume-{next++}", SizeBytes = 10 * Units.GiB, KnowsBands = true };
+                    new() { Pool = Pool, Name = $"volume-{next++}", SizeBytes = 10 * Units.GiB };
                 _images.Add((await Stage.AskAsync(_admin, new() { ImageCreate = image })).ImageCreateResult.Id);
             }
         });

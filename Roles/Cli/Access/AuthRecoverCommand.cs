@@ -67,7 +67,7 @@ internal static class AuthRecoverCommand
                 }
                 if (asJson || isTaken) { return ExitCode.Ok; }
                 System.Console.Error.WriteLine(!isRunning ? "start the monitor: it makes the key known"
-                    : "the monitor makes the key known once it has a leader; one of version 0.2.0 needs a restart");
+                    : "the monitor makes the key known once it has a leader");
                 return ExitCode.Ok;
             });
         });

@@ -91,10 +91,7 @@ internal sealed class RepoAddCommand(CopyRun run, string name, BackupSetupResult
     {
         // An empty request is called invalid only if this key may add repositories.
         ControlReply trial = await run.Calls.TryAsync(new() { RepoAdd = new() });
-        if (trial.Status is not ControlStatus.StatusInvalid || UnknownRequest.Is(trial))
-        {
-            ClusterSession.Require(trial, refused);
-        }
+        if (trial.Status is not ControlStatus.StatusInvalid) { ClusterSession.Require(trial, refused); }
     }
 
     /// <summary>Throws if a repository file would lie in its repository.</summary>

@@ -217,7 +217,6 @@ internal sealed class RestoredImage(CopyRun run, ChosenBackup backup, SavedImage
             Labels = { Labels },
             Spread = Spread,
         };
-        await SpreadOption.CheckAsync(run.Step(), create.Spread);
         await SectorOption.CheckAsync(run.Step(), SectorSize.FromField(create.SectorBytes));
         ControlReply reply = await run.Images.CreateAsync(create);
         NewImageKey.Require(reply, $"image '{spec}' was not made", $"it is unknown whether image '{spec}' was made");

@@ -80,11 +80,6 @@ internal static class EventsCommand
         List<EventRecord> events = [];
         EventsRequest request = new() { SinceMs = sinceMillis };
         ControlReply reply = await FetchAsync(session, request, most, events, session.LeftNanos);
-        if (reply.Status is ControlStatus.StatusInvalid)
-        {
-            throw new OperatorException(ExitCode.WrongState,
-                "the leading monitor is too old to keep events: upgrade the monitors");
-        }
         ClusterSession.Require(reply, "events");
         if (!follows)
         {

@@ -95,7 +95,6 @@ internal sealed class CloneCommand(ClusterSession session, ParseResult parsed, I
     {
         ClusterMap map = await (clones is [{ } only] ? session.MapOfAsync(only) : session.MapAsync());
         ImageInfo image = (await ImageShowCommands.FindAsync(session, parent.Live)).Image;
-        await SpreadOption.CheckAsync(session, model.Spread);
         ControlReply found = await session.Snapshots.FindAsync(image.Id, parent.Snapshot!);
         ClusterSession.Require(found, "no clone was made");
         SnapshotStatus snapshot = found.SnapshotListResult.Snapshots[0];

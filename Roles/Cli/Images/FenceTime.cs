@@ -69,11 +69,6 @@ internal sealed record FenceTime(long? Millis, string Host, bool OnlyClient)
         if (asked.Keep) { return "--for had no effect, since that writer is no longer listed: name its host"; }
         if (Millis == 0 && asked.Host.Length > 0) { return $"host {asked.Host} is not kept away any more"; }
         if (Millis == 0) { return "no client is kept away any more"; }
-        if (after.BannedUntilMillis == 0)
-        {
-            throw new OperatorException(ExitCode.Failed,
-                "the owner is fenced, but may come back: the monitors are too old for --for; upgrade them");
-        }
         string until = DateTimeOffset.FromUnixTimeMilliseconds(after.BannedUntilMillis)
             .ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
         return $"{(after.BannedHost.Length > 0 ? $"host {after.BannedHost}" : $"client {after.BannedInstance}")} is "

@@ -102,7 +102,6 @@ internal static class ImageCommand
             }
             return ClusterSession.RunWithoutPgs(parsed, async session =>
             {
-                await SpreadOption.CheckAsync(session, asked.Spread);
                 await SectorOption.CheckAsync(session, sectorBytes);
                 return await (parsed.GetValue(encrypt) ? ImageKeySubcommands.CreateImageAsync(session, image, asked)
                     : CreateAsync(session, image, asked));

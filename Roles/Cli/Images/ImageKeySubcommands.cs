@@ -147,10 +147,7 @@ internal static class ImageKeySubcommands
         {
             ImageCreateEncrypted = new ImageCreateRequest { Pool = image.Pool, Name = image.Image },
         });
-        if (trial.Status is not ControlStatus.StatusInvalid || UnknownRequest.Is(trial))
-        {
-            ClusterSession.Require(trial, refused);
-        }
+        if (trial.Status is not ControlStatus.StatusInvalid) { ClusterSession.Require(trial, refused); }
         ClusterMap map = await session.MapOfAsync(image);
         if (map.TryGetImage(ImageShowCommands.FindPool(session, map, image.Pool).Id, image.Image, out _))
         {

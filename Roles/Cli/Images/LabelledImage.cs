@@ -21,12 +21,8 @@ internal sealed record LabelledImage(ImageInfo Image, PoolInfo Pool, MapField<st
         foreach ((ImageInfo Image, PoolInfo Pool)[] some in images.Chunk(ImageAdmin.ImagesAsked))
         {
             ControlReply reply = await session.Images.LabelsAsync(Array.ConvertAll(some, one => one.Image.Id.Value));
-            // Plain lists must work with older monitors, which have no labels.
-            if (reply.Code is not ErrorCode.UpgradeNeeded || search.Labels.Count + search.Keys.Count > 0)
-            {
-                ClusterSession.Require(reply, "labels");
-            }
-            ILookup<ulong, LabelRecord> records = (reply.LabelGetResult?.Records ?? []).ToLookup(one => one.Image);
+            ClusterSession.Require(reply, "labels");
+            ILookup<ulong, LabelRecord> records = reply.LabelGetResult.Records.ToLookup(one => one.Image);
             foreach ((ImageInfo image, PoolInfo pool) in some)
             {
                 MapField<string, string> labels = records[image.Id.Value].FirstOrDefault()?.Labels ?? [];

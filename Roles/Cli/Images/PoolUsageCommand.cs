@@ -38,8 +38,7 @@ internal sealed class PoolUsageCommand(ClusterSession session, PoolInfo pool)
         ILookup<bool, ImageInfo> byClones = images.ToLookup(one => ClonesOf(one) > 0);
         foreach (ImageInfo[] some in byClones[false].Chunk(ClusterLimits.MaxImagesAsked))
         {
-            if (await TryAskAllAsync(some)) { continue; }
-            foreach (ImageInfo image in some) { _ = await AskAsync(image); }
+            await AskAllAsync(some);
         }
         foreach (ImageInfo image in byClones[true].Concat(ParentsElsewhere(images)))
         {
@@ -79,18 +78,15 @@ internal sealed class PoolUsageCommand(ClusterSession session, PoolInfo pool)
             .Where(parent => parent.Pool != pool.Id && parent.Snapshots.Hidden.Length > 0),
     ];
 
-    /// <returns>False if an OSD is too old for such a question; nothing was counted then.</returns>
-    private async ReactorTask<bool> TryAskAllAsync(ImageInfo[] images)
+    private async ReactorTask AskAllAsync(ImageInfo[] images)
     {
         List<ImageUsageResult> answers = [];
         ImageUsageRequest request = new() { Image = images[0].Id.Value };
         request.Images.AddRange(images.Select(one => one.Id.Value));
         session.RenewTimeout();
         int missing = await ImageShowCommands.AskUsageAsync(session, pool, request, answers.Add, AnswerNanos);
-        if (answers.Exists(one => !one.HasSums)) { return false; }
         answers.ForEach(one => _sums.Add(one.Images));
         _missing = Math.Max(_missing, missing);
-        return true;
     }
 
     /// <returns>The bytes of each snapshot.</returns>

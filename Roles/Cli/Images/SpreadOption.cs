@@ -29,16 +29,4 @@ internal static class SpreadOption
         var text => throw new OperatorException(ExitCode.Usage, $"--spread '{text}': must be a power of two from "
             + $"{ClusterLimits.MinStrands} to {ClusterLimits.MaxPgsPerPool}, or all"),
     };
-
-    /// <summary>Refuses a spread that an older monitor would ignore.</summary>
-    public static ReactorTask CheckAsync(ClusterSession session, uint spread) =>
-        spread == 0 || spread == Band.Wide.Strands ? ReactorTask.Completed : RequireBandsAsync(session);
-
-    public static async ReactorTask RequireBandsAsync(ClusterSession session)
-    {
-        if ((await session.LayoutAsync()).Cluster!.Has(ClusterFlag.Sums)) { return; }
-        throw new OperatorException(ExitCode.WrongState,
-            "servers before 0.4.0 know no bands: upgrade all monitors and OSDs")
-        { Reason = ErrorCode.UpgradeNeeded };
-    }
 }

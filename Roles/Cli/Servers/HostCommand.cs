@@ -65,7 +65,7 @@ internal static class HostCommand
         {
             if (hosts.TryGetValue(gateway.Name, out Host? host)) { host.Gateway = gateway; }
         }
-        MonCalls calls = session.Calls with { Asker = Asker.Hosts };
+        MonCalls calls = session.Calls;
         ControlReply versions = await calls.AskAsync(new ControlRequest { Versions = new() }, doing);
         foreach (ServerVersion server in versions.VersionsResult.Servers.Where(server => server.Running))
         {

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.CommandLine;
 using System.IO;
@@ -18,8 +19,6 @@ internal static class VersionsCommand
     /// <summary>A new leading monitor hears all servers within this many questions.</summary>
     private const int Questions = 12;
     private const long AskAgainNanos = 250 * Units.NanosPerMilli;
-
-    private const int MaxNamed = 10;
 
     public static Command Create() => new ManualCommand("versions",
         "Show the version of every monitor, OSD, front end and client with an open image, and which of them wait for "
@@ -65,28 +64,13 @@ internal static class VersionsCommand
         table.WriteTo(output);
         output.WriteLine($"\nThis command is {ThisAssembly.Version}." + (old == 0 ? ""
             : $" {old} of {result.Servers.Count} wait for a restart: 'fastblock restart' on their hosts."));
-        WriteOlderDevices(output, result);
-        if (!result.HasSums) { output.WriteLine("Blocks get plain CRCs until all servers are upgraded."); }
-    }
-
-    private static void WriteOlderDevices(TextWriter output, VersionsResult result)
-    {
-        List<string> names = [];
-        foreach (ServerVersion server in result.Servers)
-        {
-            if (server is { HasWritesOnce: true, WritesOnce: false }) { names.Add(server.Name); }
-        }
-        if (names.Count == 0) { return; }
-        string more = names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "";
-        if (names.Count > MaxNamed) { names.RemoveRange(MaxNamed, names.Count - MaxNamed); }
-        output.WriteLine($"Small writes are written twice on {string.Join(", ", names)}{more}: see osd.write_once.");
     }
 
     private static void WriteJson(Utf8JsonWriter json, VersionsResult result)
     {
         json.WriteStartObject();
         json.WriteString("command", ThisAssembly.Version);
-        json.WriteBoolean("checksums_upgraded", result.HasSums);
+        json.WriteBoolean("checksums_upgraded", true); // released, like writes_once
         json.WriteStartArray("servers");
         foreach (ServerVersion server in result.Servers)
         {
@@ -99,7 +83,8 @@ internal static class VersionsCommand
             json.WriteBoolean("running", server.Running);
             json.WriteBoolean("replaced", server.Replaced);
             json.WriteBoolean("old", server.Old);
-            if (server.HasWritesOnce) { json.WriteBoolean("writes_once", server.WritesOnce); }
+            bool isOsd = server.Name.StartsWith("osd.", StringComparison.Ordinal);
+            if (isOsd && server.Running) { json.WriteBoolean("writes_once", true); }
             else { json.WriteNull("writes_once"); }
             json.WriteEndObject();
         }

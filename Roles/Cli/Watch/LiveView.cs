@@ -58,7 +58,7 @@ internal sealed class LiveView(string command, long intervalNanos)
             bool isTerminal = Terminal.TryGetSize(Output, out int lines, out int columns);
             ControlReply reply = await session.Calls.Within(isFirst ? session.LeftNanos : AnswerNanos)
                 .TryAsync(request(isTerminal ? Math.Max(1, lines - 3) : 0));
-            if (isFirst || reply.Status is ControlStatus.StatusPermission) { Require(reply, command); }
+            if (isFirst || reply.Status is ControlStatus.StatusPermission) { ClusterSession.Require(reply, command); }
             long now = session.Reactor.Clock.WallMillis;
             bool isOk = reply.Status is ControlStatus.StatusOk;
             answeredMillis = isOk ? now : answeredMillis;
@@ -80,19 +80,6 @@ internal sealed class LiveView(string command, long intervalNanos)
             await session.Reactor.Delay(Math.Max(0, session.Reactor.Clock.NowNanos - session.Reactor.NowNanos)
                 + intervalNanos);
         }
-    }
-
-    /// <summary>Throws for a refusal. The requests here are never invalid, except for monitors that do not know
-    /// them.</summary>
-    public static void Require(ControlReply reply, string command)
-    {
-        if (reply.Status is ControlStatus.StatusInvalid)
-        {
-            throw new OperatorException(ExitCode.WrongState,
-                $"{command}: the leading monitor is of an older version, which keeps no figures: upgrade the monitors")
-            { Reason = ErrorCode.UpgradeNeeded };
-        }
-        ClusterSession.Require(reply, command);
     }
 
     /// <summary>Returns the codes that draw a text over the screen, without flicker and without scrolling.</summary>

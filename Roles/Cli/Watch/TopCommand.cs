@@ -77,7 +77,7 @@ internal static class TopCommand
     private static async ReactorTask<ExitCode> OnceAsync(ClusterSession session, ControlRequest request, bool isOsds)
     {
         ControlReply reply = await session.Calls.TryAsync(request);
-        LiveView.Require(reply, "top");
+        ClusterSession.Require(reply, "top");
         CommandOutput.Print(session.Json, json => WriteJson(json, reply.TopResult, isOsds),
             output => WriteText(output, reply.TopResult, isOsds));
         return ExitCode.Ok;

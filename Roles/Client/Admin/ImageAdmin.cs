@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Encryption;
@@ -12,9 +13,7 @@ using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Client.Admin;
 
-/// <summary>Makes, changes, finds and removes images. A field that an older monitor would ignore, such as a parent, a
-/// label or a guard by id, travels in a kind of request that such a monitor refuses. The refusal of an operation is
-/// returned, not thrown.</summary>
+/// <summary>Makes, changes, finds and removes images. The refusal of an operation is returned, not thrown.</summary>
 internal sealed class ImageAdmin(MonCalls calls)
 {
     /// <summary>Images in one request for their labels.</summary>
@@ -32,9 +31,9 @@ internal sealed class ImageAdmin(MonCalls calls)
         return key;
     }
 
-    /// <summary>Makes an image or a clone, with the oldest kind of request that can.</summary>
+    /// <summary>Makes an image or a clone, with the kind of request that its fields need.</summary>
     public ReactorTask<ControlReply> CreateAsync(ImageCreateRequest create) =>
-        calls.TryAsync(KindFor(new ImageCreateRequest(create) { KnowsBands = true }));
+        calls.TryAsync(KindFor(new ImageCreateRequest(create) { KnowsBands = Previous.Knows }));
 
     private static ControlRequest KindFor(ImageCreateRequest create) => create switch
     {
@@ -65,14 +64,6 @@ internal sealed class ImageAdmin(MonCalls calls)
 
     public ReactorTask<ControlReply> ResizeAsync(ImageResizeRequest request) =>
         calls.TryAsync(request.Id == 0 ? new() { ImageResize = request } : new() { ImageResizeById = request });
-
-    /// <summary>Resizes an image whose name the caller has just checked. Monitors before 0.3.0 go by that name
-    /// alone.</summary>
-    public async ReactorTask<ControlReply> ResizeKnownAsync(ImageResizeRequest request)
-    {
-        ControlReply reply = await ResizeAsync(request);
-        return reply.Code is ErrorCode.UpgradeNeeded ? await ResizeAsync(new(request) { Id = 0 }) : reply;
-    }
 
     public ReactorTask<ControlReply> RenameAsync(ImageRenameRequest request) =>
         calls.TryAsync(request.Id == 0 ? new() { ImageRename = request } : new() { ImageRenameById = request });

@@ -2,16 +2,16 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
+using Fastblock.Net.Rpc;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Errors;
 
 namespace Fastblock.Roles.Client.Admin;
 
 /// <summary>Sends the requests of commands and drivers to the monitors. Each reply has a status, and its result if that
-/// is OK. The reply of a monitor that is too old has passed <see cref="OldMonitor"/>. Only for the reactor's thread.
-/// </summary>
+/// is OK. Only for the reactor's thread.</summary>
 /// <param name="TimeoutNanos">Time limit of each request, and of each page of a list.</param>
-internal sealed record MonCalls(MonClient Mon, long TimeoutNanos, Asker Asker = Asker.Ordinary)
+internal sealed record MonCalls(MonClient Mon, long TimeoutNanos)
 {
     /// <summary>Returns the same calls with another time limit.</summary>
     public MonCalls Within(long nanos) => this with { TimeoutNanos = nanos };
@@ -20,7 +20,7 @@ internal sealed record MonCalls(MonClient Mon, long TimeoutNanos, Asker Asker = 
     public async ReactorTask<ControlReply> TryAsync(ControlRequest request)
     {
         Invariant.Require(request.CommandCase is not ControlRequest.CommandOneofCase.None);
-        return OldMonitor.Explain(request, await Mon.RequestAsync(request, TimeoutNanos), Asker);
+        return UnknownRequest.Explain(await Mon.RequestAsync(request, TimeoutNanos));
     }
 
     /// <summary>Sends a request. A refusal becomes an exception that begins with <paramref name="doing"/>.</summary>

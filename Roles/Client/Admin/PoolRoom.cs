@@ -46,7 +46,7 @@ internal sealed class PoolRoom(MonCalls calls, Reactor reactor, string pool, str
                 + $"{SizeText.FormatAtLeast(usage.ProvisionedBytes + growthBytes)}'")
             { Reason = ErrorCode.QuotaExceeded };
         }
-        if (bytes <= AvailableOf(usage)) { return; }
+        if (bytes <= usage.AvailableBytes) { return; }
         bool isQuotaShort = usage.MaxUsedBytes > 0 && bytes > usage.MaxUsedBytes - usage.StoredBytes;
         throw new OperatorException(ExitCode.WrongState, $"{refused}: that needs about {SizeText.Format(bytes)}, and "
             + $"pool '{pool}' has {SizeText.Format(usage.AvailableBytes)} left: remove snapshots or images "
@@ -56,13 +56,9 @@ internal sealed class PoolRoom(MonCalls calls, Reactor reactor, string pool, str
 
     /// <returns>The room of the pool; the largest number if that is not known now.</returns>
     public async ReactorTask<long> AvailableAsync() =>
-        await AskAsync() is { Unreported: false } usage ? AvailableOf(usage) : long.MaxValue;
+        await AskAsync() is { Unreported: false } usage ? usage.AvailableBytes : long.MaxValue;
 
-    /// <summary>An older monitor does not say that it lacks figures. It has only zeros then.</summary>
-    private static long AvailableOf(PoolUsage usage) =>
-        usage is { HasUnreported: false, UsedBytes: 0, AvailableBytes: 0 } ? long.MaxValue : usage.AvailableBytes;
-
-    /// <returns>Null if there is no such pool, or an older monitor hides it from a key for single images.</returns>
+    /// <returns>Null if there is no such pool.</returns>
     private async ReactorTask<PoolUsage?> AskAsync()
     {
         ControlReply reply = await calls.AskAsync(new() { Df = new() { WithRoom = true } }, refused);

@@ -55,7 +55,6 @@ internal sealed class SubsystemAdmin(MonCalls calls, OsdLinks links)
             request.Fence = Now >= fenceNanos;
             request.LogsEpochs = true;
             ControlReply reply = await calls.Within(deadline - Now).TryAsync(new() { Withdrawal = request });
-            if (UnknownRequest.Is(reply)) { return new ControlReply(); } // older monitors follow no gateway
             if (reply.WithdrawalResult is not { } result) { return reply; }
             if (Sabotage.Is(SabotageKind.WithdrawalNotLogged)) { result.ReadFences.Clear(); }
             bool hasFences = result.Fences.Count + result.ReadFences.Count > 0;

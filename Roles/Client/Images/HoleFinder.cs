@@ -11,8 +11,7 @@ namespace Fastblock.Roles.Client.Images;
 /// <param name="resume">Continues a block map that has waited for lists.</param>
 internal sealed class HoleFinder(ImageRouter router, Action<ImageIo> resume)
 {
-    /// <summary>Pause after a list that was refused or not answered, most likely by an
-    /// OSD of an older version.</summary>
+    /// <summary>Pause after a list that was refused or not answered.</summary>
     private const long ListAgainNanos = 10 * Units.NanosPerSecond;
 
     /// <summary>Size of one answer: some 4,000 objects.</summary>

@@ -97,7 +97,7 @@ internal sealed partial class MonClient
     private bool IsMapComplete => IsMapReady && (_isNarrow is true || !Map.IsNarrow);
 
     /// <summary>Asks only for the images that are named to <see cref="WatchImageAsync(ImageId, long)"/>. It has no
-    /// effect once the watch has begun, or with older monitors.</summary>
+    /// effect once the watch has begun.</summary>
     public void Narrow() => _isNarrow ??= true;
 
     /// <summary>Leaves the PGs out of a narrow mirror, for a command that reaches no OSD. Reading thousands of them
@@ -153,12 +153,10 @@ internal sealed partial class MonClient
     private async ReactorTask WatchAsync(ControlChannel channel)
     {
         (_received, _askedEpoch) = (null, default);
-        bool knowsNarrow = channel.PeerHello.Features.HasFlag(HelloFeatures.NarrowWatches);
-        _isNarrow = _isNarrow is true && knowsNarrow && Map.ImageCount < ClusterLimits.MaxWatchedImages;
-        _needFull |= Map.IsNarrow && !knowsNarrow; // the first release knows no views, either
+        _isNarrow = _isNarrow is true && Map.ImageCount < ClusterLimits.MaxWatchedImages;
         // A map from before this client had a key may name false ones.
         _needFull |= _options.Keys is not null && channel.PeerHello.Identity is not null && !_isMapProved;
-        _needFull |= SendsLabels(channel) && !Map.Labels.IsComplete;
+        _needFull |= WantsLabels && !Map.Labels.IsComplete;
         ControlRequest request = new()
         {
             Watch = new WatchRequest { FromRevision = _needFull ? 0 : Map.Epoch.Value, View = View },
@@ -176,7 +174,7 @@ internal sealed partial class MonClient
         if (_options.Role is not PeerRole.Client)
         {
             request.Watch.Prefixes.AddRange([MapKeys.Prefix, MapKeys.SnapPrefix]);
-            if (SendsLabels(channel)) { request.Watch.Prefixes.Add(MapKeys.Labels); }
+            if (WantsLabels) { request.Watch.Prefixes.Add(MapKeys.Labels); }
             if (_transport.Keys is not null) { request.Watch.Prefixes.Add(MapKeys.Clients); }
         }
         long deadline = _reactor.NowNanos + _options.AttemptNanos;
@@ -195,8 +193,8 @@ internal sealed partial class MonClient
         channel.Close(Errno.Again);
     }
 
-    private bool SendsLabels(ControlChannel channel) =>
-        _options.Role is PeerRole.Osd && (channel.PeerHello.Features & HelloFeatures.LabelCopies) != 0;
+    /// <summary>OSDs keep labels in their copies of the map.</summary>
+    private bool WantsLabels => _options.Role is PeerRole.Osd;
 
     void IControlChannelOwner.OnPush(ControlChannel channel, ulong id, ControlPush push)
     {
@@ -213,8 +211,8 @@ internal sealed partial class MonClient
         if (wrong is null && change.More) { return; }
         _fullEnd ??= _delta.Full ? change : null;
 
-        // A whole map may be older than the mirror, and lack open images: after a narrow watch, or from a monitor of
-        // release 0.3.0 or before. The next changes complete it.
+        // After a narrow watch, a whole map may be older than the mirror, and lack open images. The next changes
+        // complete it.
         if (wrong is null && _isNarrow is false && change.Revision < Map.Epoch.Value)
         {
             Reached.Mark("client: an older whole map waits for the next changes");
@@ -235,7 +233,7 @@ internal sealed partial class MonClient
             (View, WholePools, Map.IsNarrow, _fullEnd) = (end.View, [.. end.WholePools], _isNarrow is true, null);
             Map.LacksPgs = Map.IsNarrow && _skipsPgs;
         }
-        if (!SendsLabels(channel)) { Map.Labels = LabelTable.Empty; }
+        if (!WantsLabels) { Map.Labels = LabelTable.Empty; }
         else if (_delta.Full) { Map.Labels = Map.Labels with { IsComplete = true }; }
         IsMapReady = true;
         LearnMons();

@@ -422,7 +422,6 @@ internal sealed partial class MonClient : IControlChannelOwner
         NodeId = _options.NodeId,
         Cluster = _options.Cluster != Guid.Empty ? _options.Cluster : Map.Cluster?.Uuid ?? Guid.Empty,
         Instance = _options.Instance,
-        Features = _options.Role == PeerRole.Client ? AnnouncedFeatures.OfClient : 0,
     };
 
     private void ConnectHome()

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 
@@ -71,7 +72,8 @@ internal sealed class RenewalBatcher(Reactor reactor, MonClient mons) : IRunnabl
     private async ReactorTask SendAsync(List<Waiting> batch)
     {
         ImageRenewRequest any = batch[0].Renewal;
-        ImagesRenewRequest request = new() { Instance = any.Instance, Version = any.Version, Features = any.Features };
+        ImagesRenewRequest request =
+            new() { Instance = any.Instance, Version = any.Version, Features = Previous.ClientFeatures };
         foreach (ImageRenewRequest one in batch.Select(waiting => waiting.Renewal))
         {
             request.Renewals.Add(new ImageRenewRequest

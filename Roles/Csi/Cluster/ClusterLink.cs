@@ -25,7 +25,7 @@ internal sealed class ClusterLink
             Processes = OwnerProcesses.Instance,
         };
         Links = new OsdLinks(session.Reactor, session.Transport, authority, session.ImageOptions);
-        Calls = new MonCalls(session.Mon, TimeoutNanos, Asker.Csi);
+        Calls = new MonCalls(session.Mon, TimeoutNanos);
     }
 
     public ClusterSession Session { get; }

@@ -6,6 +6,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Sessions;
@@ -97,7 +98,7 @@ internal static class MonAddCommand
             MonAdd = new MonAddRequest
             {
                 StoreUuid = UuidBytes.ToBytes(store),
-                Features = (ulong)AnnouncedFeatures.OfMon,
+                Features = Previous.MonFeatures,
                 Level = Levels.Own,
                 Address = address.ToString(),
                 CheckOnly = checkOnly,

@@ -98,8 +98,8 @@ internal static class MonOrderCommands
         }
         // An order that stayed would be carried out after an upgrade, at any later loss of the leader.
         _ = await ChangeAsync(reactor, file, "mon alone", order => order with { Alone = AloneState.None });
-        throw new OperatorException(ExitCode.Timeout, $"mon alone: mon.{label.NodeId} does not react. If it runs an "
-            + "older version, restart it. Repeat the command, with a --timeout of more than six election times");
+        throw new OperatorException(ExitCode.Timeout, $"mon alone: mon.{label.NodeId} does not react. Repeat the "
+            + "command, with a --timeout of more than six election times");
     }
 
     private static async ReactorTask<DeviceLabel> ChangeAsync(Reactor reactor, IDeviceFile file, string who,

@@ -78,7 +78,6 @@ internal sealed class AttachmentCommands(MonFacts facts)
     private MonVerdict Add(ImageInfo image, ImageAttachRequest request, LeaderTime now)
     {
         if (image.Unfinished is not null) { return WrongState(UnfinishedText.Of(Map, image)); }
-        if (SnapshotSwitch.WhyNotOsds(facts, now.Nanos, "attachment") is { } old) { return Answer(old); }
         (ImageAttachments others, AttachMode mode) = (image.Attachments, request.Mode);
         if (mode is AttachMode.Incoming && others.Writing.Length == 0 && !image.HasWriters) { mode = AttachMode.Write; }
         (int count, int most) = mode is AttachMode.ReadOnly
@@ -98,9 +97,7 @@ internal sealed class AttachmentCommands(MonFacts facts)
         {
             image = AttachmentRules.EndWriters(image, one => !AttachmentRules.IsOn(one, request.Host));
         }
-        MonVerdict verdict = Put(image, ReplyWith(image, added, tellsPgs: !added.ByMap));
-        SnapshotSwitch.TurnOn(Map.Cluster!, verdict.Changes!);
-        return verdict;
+        return Put(image, ReplyWith(image, added, tellsPgs: !added.ByMap));
     }
 
     /// <summary>Confirms an attachment. One that a map service has made outlives its device from now on.</summary>

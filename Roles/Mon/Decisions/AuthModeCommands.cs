@@ -87,7 +87,10 @@ internal sealed class AuthModeCommands(MonFacts facts)
         {
             return Refuse(ControlStatus.StatusWrongState, "the leading monitor has no source of secrets");
         }
-        return RequestChecks.WhyNotAllMons(facts, HelloFeatures.KeyRecords);
+        if (facts.AllMonsKeepKeys()) { return null; }
+        return Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
+            "not every monitor is known to have OpenSSL: start all of them with it, or remove those that are gone for "
+                + "good");
     }
 
     /// <summary>Makes the caller an administrator, unless there is one.</summary>

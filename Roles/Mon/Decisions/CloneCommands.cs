@@ -61,14 +61,13 @@ internal sealed class CloneCommands(MonFacts facts)
         {
             return WrongState($"{Map.FullName(parent.Id)} was not closed in all its PGs").With(ErrorCode.InUse);
         }
-        return SnapshotSwitch.WhyNotOsds(facts, nowNanos) is { } old ? Answer(old) : null;
+        return null;
     }
 
     /// <summary>Retires a parent in the transaction that makes its clone.</summary>
     public void Replace(ImageInfo parent, MonChanges changes)
     {
         ulong id = facts.Store.Revision + 1;
-        SnapshotSwitch.TurnOn(Map.Cluster!, changes);
         ImageRemoval.DeleteBelongings(facts, changes, parent);
         changes.Put(parent.EndWriters() with
         {

@@ -80,12 +80,7 @@ internal sealed class ClusterCommands(MonFacts facts)
                 $"no peer can connect to {address}: give the address that others reach the monitor by, and "
                     + $"'fastblock mon --listen' where it listens");
         }
-        if (Map.Cluster!.Has(ClusterFlag.Snapshots) && (request.Features & (ulong)HelloFeatures.Snapshots) == 0)
-        {
-            return Refuse(ControlStatus.StatusWrongState, SnapshotSwitch.TooOld("the new monitor"));
-        }
-        HelloFeatures features = (HelloFeatures)request.Features;
-        if (ServerFeatures.WhyTooOld(Map.Cluster, request.Level, features, "the new monitor") is { } tooOld)
+        if (Map.Cluster!.WhyNotRelease(request.Level, request.Features, "the new monitor") is { } tooOld)
         {
             return WrongState(tooOld);
         }

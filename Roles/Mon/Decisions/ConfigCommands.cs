@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Reports;
@@ -41,7 +42,7 @@ internal sealed class ConfigCommands(MonFacts facts)
         report.KeyName = isClient ? keyName : "";
         SettingList answer = StoredSettings.For(facts.Store, report.Name);
         answer.WantSettings = !facts.Servers.Take(report, isClient ? caller.Instance : null, nowNanos);
-        answer.KnowsWriteOnce = true;
+        answer.KnowsWriteOnce = Previous.Knows;
         answer.NextMs = facts.Servers.IntervalMillis;
         return Answer(new ControlReply { SettingList = answer });
     }
@@ -123,11 +124,6 @@ internal sealed class ConfigCommands(MonFacts facts)
     {
         string name = row.Server.Name + (row.Server.KeyName.Length > 0 ? $" (key {row.Server.KeyName})" : "");
         RepeatedField<Setting> stored = StoredSettings.For(facts.Store, row.Server.Name).Settings;
-        if (row.Server.Version == ProductVersion.Unreported)
-        {
-            if (stored.Count > 0) { exceptions.Add($"{name} runs {row.Server.Version}, which uses only its file"); }
-            return;
-        }
         if (row.Report is not { } report || report.Taken != RunTimeSettings.StampOf(stored))
         {
             pending.Add(name);
@@ -166,11 +162,10 @@ internal sealed class ConfigCommands(MonFacts facts)
         {
             return Answer(new ControlReply { ConfigListResult = new ConfigListResult { Server = report } });
         }
-        return server.Running && server.Version != ProductVersion.Unreported
+        return server.Running
             ? Refuse(ControlStatus.StatusAgain, $"{server.Name} has not reported its settings yet")
             : Refuse(ControlStatus.StatusWrongState,
-                $"{server.Name} {(server.Running ? $"runs {server.Version}, which reports no settings" : "is down")}: "
-                    + "'fastblock config show' on its host prints its file");
+                $"{server.Name} is down: 'fastblock config show' on its host prints its file");
     }
 
     /// <summary>True if the target is the server itself, its role, or empty.</summary>

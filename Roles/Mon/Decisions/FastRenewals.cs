@@ -24,7 +24,8 @@ internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
         for (int i = 0; i < request.Renewals.Count; i++)
         {
             ImageRenewRequest one = request.Renewals[i];
-            (one.Instance, one.Version, one.Features) = (request.Instance, request.Version, request.Features);
+            one.Instance = request.Instance;
+            one.Version = request.Version;
             bool isReader = one.Generation == 0;
             if (!facts.Map.TryGetImage(new ImageId(one.Image), out ImageInfo? image) || !image.IsNamed
                 || rights?.Allows(isReader ? AuthLevel.Read : AuthLevel.Write, image.Pool, image.Id) is false
@@ -40,8 +41,7 @@ internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
 
     private bool TryOwner(ImageInfo image, ImageRenewRequest renewal, Guid instance, long nowNanos)
     {
-        if (!image.Owned || (image.OwnerGeneration, image.OwnerInstance) != (renewal.Generation, instance)
-            || (image.OwnerFeatures == 0 && renewal.Features != 0))
+        if (!image.Owned || (image.OwnerGeneration, image.OwnerInstance) != (renewal.Generation, instance))
         {
             return false;
         }
@@ -50,10 +50,8 @@ internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
         return true;
     }
 
-    /// <summary>A reader without splits changes the record of its pool. One for which the table has no room
-    /// would gain nothing by asking again.</summary>
+    /// <summary>A reader for which the table has no room would gain nothing by asking again.</summary>
     private bool TryReader(ImageInfo image, ImageRenewRequest renewal, string keyName, long nowNanos) =>
-        !image.IsStandby && ((HelloFeatures)renewal.Features).HasFlag(HelloFeatures.Splits)
-        && owners.Renew(renewal, keyName, nowNanos).Reply.Status
+        !image.IsStandby && owners.Renew(renewal, keyName, nowNanos).Reply.Status
             is ControlStatus.StatusOk or ControlStatus.StatusFailed;
 }

@@ -18,7 +18,7 @@ internal static class HostAccess
         return request.CommandCase switch
         {
             ControlRequest.CommandOneofCase.HostJoin => request.HostJoin.Host == host,
-            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host && !request.OsdNew.DropOldClients
+            ControlRequest.CommandOneofCase.OsdNew => request.OsdNew.Host == host
                 && !IsOthers(map, host, request.OsdNew),
             ControlRequest.CommandOneofCase.OsdMark =>
                 AreOwn(map, host, [.. request.OsdMark.Ids, .. request.OsdMark.ClearRestored]),
@@ -26,7 +26,7 @@ internal static class HostAccess
                 request.OsdRemove is { Force: false, AllowDataLoss: false, Running: false }
                 && AreOwn(map, host, [request.OsdRemove.Id]),
             ControlRequest.CommandOneofCase.OsdRemake =>
-                request.OsdRemake is { AllowLessSafety: false, Successor.DropOldClients: false }
+                request.OsdRemake is { AllowLessSafety: false, Successor: not null }
                 && AreOwn(map, host, [request.OsdRemake.Id]),
             ControlRequest.CommandOneofCase.MonAdd => client.NewMon > 0 && !HasSpentMonitor(map.Cluster!, client)
                 && HostClients.LacksMonitors(map.Cluster!)

@@ -23,8 +23,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
 
     private ClusterMap Map => facts.Map;
 
-    /// <summary>Decides the four kinds of request that make an image. Each later kind has fields that older monitors
-    /// would ignore.</summary>
+    /// <summary>Decides the four kinds of request that make an image.</summary>
     public MonVerdict Create(ControlRequest request, LeaderTime now) => request switch
     {
         { ImageCreate: { Cipher: not 0 } } => Invalid("an encrypted image needs the request image_create_encrypted"),
@@ -39,13 +38,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     {
         if (IfMissing.OfImage(facts, request) is { } existing) { return existing; }
         uint writers = Math.Max(1, request.Writers);
-        HelloFeatures needed = writers > 1 || request.Parent is not null || request.Unfinished is not null
-            ? HelloFeatures.Snapshots : request.Cipher != 0 ? HelloFeatures.EncryptedImages : HelloFeatures.None;
-        if (!Map.Cluster!.Has(ClusterFlag.Snapshots) && RequestChecks.WhyNotAllMons(facts, needed) is { } old)
-        {
-            return old;
-        }
-        if (WriterCommands.WhyNotAllow(facts, writers, now.Nanos) is { } refusal) { return refusal; }
+        if (WriterCommands.WhyNotAllow(writers) is { } refusal) { return refusal; }
         ImageInfo model = new() { Writers = new() { Most = (int)writers } };
         if (request.ReplacesParent && clones.WhyNotReplace(request, now.Nanos) is { } kept) { return kept; }
         ImageInfo? parent = null;
@@ -58,9 +51,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             if (request.SizeBytes == 0) { request.SizeBytes = ancestors[0].SizeBytes; }
         }
         ImageInfo? replaced = request.ReplacesParent ? parent : null;
-        MonVerdict made = Make(request, hasKey: request.Cipher != 0, now.WallMillis, model, replaced);
-        if (made.Changes is { } changes && writers > 1) { SnapshotSwitch.TurnOn(Map.Cluster!, changes); }
-        return made;
+        return Make(request, hasKey: request.Cipher != 0, now.WallMillis, model, replaced);
     }
 
     /// <param name="hasKey">True if the request must bring the first key slot.</param>
@@ -108,7 +99,6 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         return Do(changes, new ControlReply { ImageCreateResult = new ImageCreateResult { Id = image.Id.Value } });
     }
 
-    /// <summary>An older client gets a wide image, since it could open no other.</summary>
     /// <returns>Null, or the refusal.</returns>
     private MonVerdict? ChooseBand(ImageCreateRequest request, PoolInfo pool, out Band band)
     {
@@ -119,8 +109,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
             return Invalid($"a spread is a power of two from {least} to {ClusterLimits.MaxPgsPerPool}, or all");
         }
         if (spread != 0) { band = new Band(PgRange.DepthOf((int)spread)); }
-        else if (request.KnowsBands && pool.HasBands) { band = BandRuleOf(pool).For(request.SizeBytes); }
-        return band.IsWide ? null : RequestChecks.WhyNoBands(facts);
+        else if (pool.HasBands) { band = BandRuleOf(pool).For(request.SizeBytes); }
+        return null;
     }
 
     /// <summary>The creations of one commit share a rule, which looks at every OSD.</summary>

@@ -59,8 +59,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
                 Invalid("a grace time is at most 100 years"),
             TrashChange.Move when AttachmentRules.WhyNotChange(Map, image) is { } attached => attached,
             TrashChange.Move when WhyKept(image, now.Nanos) is { } kept => kept,
-            TrashChange.Move => RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots)
-                ?? Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
+            TrashChange.Move => Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
             TrashChange.Restore => QuotaCommands.WhyNotProvision(Map, image.Pool, image.SizeBytes)
                 ?? Restore(image, request.Name.Length > 0 ? request.Name : image.Name),
             TrashChange.Remove when !request.Force && facts.Locks.IsInGrace(image.Trash!, now) => WrongState(

@@ -15,14 +15,14 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// "The interface for programs").</summary>
 internal sealed class LabelCommands(MonFacts facts)
 {
-    /// <summary>Checks new labels. An older leader would leave them behind when it removes their image.</summary>
-    /// <returns>Null, or the refusal.</returns>
-    public static MonVerdict? WhyNotStore(MonFacts facts, MapField<string, string> labels) => labels.Count == 0 ? null
-        : LabelRules.WhyNot(labels) is { } wrong ? Invalid(wrong)
-        : !facts.HasRoomForSnapshots()
-            ? WrongState("the monitor's device is too small for more labels: remove some").With(ErrorCode.NoSpace)
-        : facts.Store.TryGet(StoreKeys.HadLabels, out _) ? null
-        : RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots);
+    /// <returns>Null if new labels can be stored, otherwise the refusal.</returns>
+    public static MonVerdict? WhyNotStore(MonFacts facts, MapField<string, string> labels)
+    {
+        if (labels.Count == 0) { return null; }
+        if (LabelRules.WhyNot(labels) is { } wrong) { return Invalid(wrong); }
+        return facts.HasRoomForSnapshots() ? null
+            : WrongState("the monitor's device is too small for more labels: remove some").With(ErrorCode.NoSpace);
+    }
 
     /// <summary>Refuses to rename what a driver finds by its name. The driver would take it as deleted.</summary>
     /// <param name="snapshot">0 = the image, whose name is also a part of the names of its snapshots.</param>

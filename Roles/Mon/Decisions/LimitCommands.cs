@@ -28,9 +28,7 @@ internal sealed class LimitCommands(MonFacts facts, ImageCommands images)
         }
         MonChanges changes = new(facts.Store);
         changes.Put(image);
-        bool isIgnored = inForce.HasRates && image.Owned && !image.OwnerFeatures.HasFlag(HelloFeatures.Snapshots);
-        return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk,
-            isIgnored ? $"{ImageUsers.OwnerOf(image)} has an older version, which ignores limits" : ""));
+        return Do(changes);
     }
 
     public MonVerdict OfPool(LimitRequest request)

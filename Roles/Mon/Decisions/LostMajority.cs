@@ -110,7 +110,7 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
         {
             if (member.Osd == osd) { from = member; } else if (!facts.IsGivenUp(pg, member)) { left.Add(member); }
         }
-        changes.DoubtSnapshots(pg.Id.Pool, facts.AllMonsHave(HelloFeatures.Snapshots));
+        changes.DoubtSnapshots(pg.Id.Pool);
         bool isAgain = pg.Recovery is { IsPending: true };
         changes.Put(new PgInfo
         {

@@ -182,7 +182,6 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
                 Cipher = step.Cipher,
                 KeyCheck = step.KeyCheck,
                 Key = step.Keys.FirstOrDefault(),
-                KnowsBands = true,
                 Parent = step.Parent,
                 ReplacesParent = step.Parent is not null,
             },
@@ -208,7 +207,7 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
     private MonVerdict? WhyNot(JobStandby step, LeaderTime now) =>
         step.Keys.Count > ClusterLimits.MaxImageKeys ? Invalid("the backup has too many key slots")
         : step.Keys.Select(ImageKeyCommands.WhyNot).FirstOrDefault(why => why is not null) is { } bad ? Invalid(bad)
-        : WriterCommands.WhyNotAllow(facts, Math.Max(1, step.MaxWriters), now.Nanos) is { } many
+        : WriterCommands.WhyNotAllow(Math.Max(1, step.MaxWriters)) is { } many
             ? AsFailure(many) : null;
 
     /// <summary>A worker would take STATUS_WRONG_STATE for the loss of its turn, and not report it.</summary>

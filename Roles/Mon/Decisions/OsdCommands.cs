@@ -38,7 +38,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             return Refuse(ControlStatus.StatusPermission, wrong);
         }
         uint shards = request.Shards > 0 ? request.Shards : (uint)cluster.Shards;
-        if (ShardCounts.WhyNot(facts, shards, request.DropOldClients, nowNanos) is { } why) { return Answer(why); }
+        if (ShardCounts.WhyInvalid(shards) is { } invalid) { return invalid; }
         if (request.Weight > ClusterLimits.MaxWeight)
         {
             return Invalid($"a weight is at most {ClusterLimits.MaxWeight}");
@@ -188,13 +188,7 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             return Invalid("host, rack, disk or size is not valid");
         }
-        bool knowsSnapshots = ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Snapshots);
-        if (!knowsSnapshots && Map.Cluster!.Has(ClusterFlag.Snapshots))
-        {
-            return Refuse(ControlStatus.StatusPermission, SnapshotSwitch.TooOld($"osd.{request.Id}"));
-        }
-        HelloFeatures features = (HelloFeatures)request.Features;
-        if (ServerFeatures.WhyTooOld(Map.Cluster, request.Level, features, $"osd.{request.Id}") is { } old)
+        if (Map.Cluster!.WhyNotRelease(request.Level, request.Features, $"osd.{request.Id}") is { } old)
         {
             return Refuse(ControlStatus.StatusPermission, old);
         }
@@ -221,7 +215,6 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
             In = osd.In || osd.AutoOut, // the monitors undo their own changes, never the operator's
             AutoOut = false,
             Boots = osd.Boots + 1,
-            KeepsSnapshots = osd.KeepsSnapshots && knowsSnapshots, // the format has no way back
         };
         changes.Put(booted);
         facts.OsdReports.OnBooted(osd.Id, nowNanos);
@@ -229,16 +222,14 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         {
             facts.OsdReports.Of(osd.Id).CatchesUpUntilNanos = nowNanos + MonLimits.CatchUpNanos;
         }
-        facts.OsdReports.Of(osd.Id).Features = features;
         facts.OsdReports.Of(osd.Id).Level = request.Level;
         OsdBootResult result = new() { Boots = booted.Boots, Positions = facts.Witness.Of(osd.Id) };
         return Do(changes, new ControlReply { OsdBootResult = result });
     }
 
-    /// <summary>Raises the weight by the factor by which the device has grown. That waits for a later boot while an
-    /// older monitor could forget that it was done.</summary>
-    private OsdInfo Grown(OsdInfo osd, OsdBootRequest request) =>
-        request.GrownBytes <= osd.GrownBytes || !GrowthSwitch.AllMonsKnow(facts) ? osd : osd with
+    /// <summary>Raises the weight by the factor by which the device has grown.</summary>
+    private static OsdInfo Grown(OsdInfo osd, OsdBootRequest request) =>
+        request.GrownBytes <= osd.GrownBytes ? osd : osd with
         {
             Weight = osd.WeightFor(request.GrownBytes, Math.Max(osd.GrownBytes, request.FormattedBytes)),
             GrownBytes = request.GrownBytes,
@@ -275,8 +266,6 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
         report.BeatNanos = nowNanos;
         report.Epoch = request.Epoch;
         report.Version = ServersSeen.Clean(request.Version);
-        (report.WritesOnce, report.KeepsSums) = (request.WritesOnce, request.KeepsSums);
-        report.Features |= (HelloFeatures)request.Features;
         report.Level = request.Level;
         report.OnPeers(request.HeardPeers, request.SilentPeers);
         report.OnCondition(request.Condition, nowNanos);

@@ -40,15 +40,6 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             return WrongState($"image {image.Name}: {ImageInfo.EmptiedText}");
         }
-        HelloFeatures lacking = image!.ClientsNeed & ~(HelloFeatures)request.MoreFeatures
-            & ~(request.KnowsEncryption ? HelloFeatures.EncryptedImages : 0);
-        if (lacking != 0 && !Sabotage.Is(SabotageKind.PlainTextAccepted))
-        {
-            string harm = lacking is HelloFeatures.EncryptedImages
-                ? "is encrypted, and this client would write plain text"
-                : "has a setting that this client would ignore";
-            return Refuse(ControlStatus.StatusPermission, $"image {image.Name} {harm}: upgrade fastblock there");
-        }
         if (!UuidBytes.TryRead(request.FromInstance, out Guid from)) { return Invalid("from_instance is not a uuid"); }
         if (from != Guid.Empty && !(image!.Owned && image.OwnerInstance == from))
         {
@@ -63,27 +54,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         {
             return ImageBans.Refuse(Map, image, ban, wallMillis);
         }
-        return Admit(image, (HelloFeatures)request.MoreFeatures,
-            () => Grant(ImageBans.With(image, request.Ban, wallMillis), request, client, nowNanos, wallMillis));
-    }
-
-    /// <summary>Decides an open. A client that knows no splits holds the pool, or is too late for that.</summary>
-    private MonVerdict Admit(ImageInfo image, HelloFeatures features, Func<MonVerdict> open)
-    {
-        if (features.HasFlag(HelloFeatures.Splits) || !Map.TryGetPool(image.Pool, out PoolInfo? pool))
-        {
-            return open();
-        }
-        if (pool.NeedsSplits)
-        {
-            return Refuse(ControlStatus.StatusPermission,
-                $"pool {pool.Name} has grown in a way that this client does not know: upgrade fastblock there");
-        }
-        MonVerdict verdict = open();
-        if (pool.IsHeld || verdict.Reply.Status is not ControlStatus.StatusOk) { return verdict; }
-        MonChanges changes = verdict.Changes ?? new MonChanges(facts.Store);
-        changes.Put(pool with { IsHeld = true });
-        return verdict with { Changes = changes };
+        return Grant(ImageBans.With(image, request.Ban, wallMillis), request, client, nowNanos, wallMillis);
     }
 
     private MonVerdict Grant(ImageInfo image, ImageAcquireRequest request, string client, long nowNanos,
@@ -120,7 +91,6 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             OwnerProcess = request.Process,
             OwnerHost = request.Host,
             OwnerClient = client,
-            OwnerFeatures = (HelloFeatures)request.MoreFeatures,
             AcquiredMillis = wallMillis,
         });
         facts.ImageUsers.Renewed(image, generation, nowNanos);
@@ -156,7 +126,6 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return Refuse(ControlStatus.StatusPermission, $"image {image.Name} is no longer owned by this client");
         }
         if (ImageCommands.ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
-        if (image!.Unfinished is null && WhyNotAllMons(facts, HelloFeatures.Snapshots) is { } old) { return old; }
         if (UnfinishedText.IsOfNewImage(mark) && !UnfinishedText.IsOfNewImage(image.Unfinished))
         {
             return Invalid("only a new image gets the mark of an import or a copy");
@@ -198,11 +167,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
     public MonVerdict Renew(ImageRenewRequest request, string keyName, long nowNanos)
     {
         if (!TryFindImage(request.Image, out ImageInfo? image, out MonVerdict refusal)) { return refusal; }
-        if (request.Generation == 0)
-        {
-            return Admit(image!, (HelloFeatures)request.Features,
-                () => ReaderRenew(image!, request, keyName, nowNanos));
-        }
+        if (request.Generation == 0) { return ReaderRenew(image!, request, keyName, nowNanos); }
         if (!IsOwner(image!, request.Instance, request.Generation))
         {
             return Refuse(ControlStatus.StatusPermission, image!.Owned
@@ -214,20 +179,10 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         facts.Servers.Saw(instance, keyName, "client", image!.FindWriter(request.Generation)!.Description,
             request.Version, nowNanos);
         facts.ImageLoads.Note(request, nowNanos, isShared: !image.Owned);
-        if (image.Owned) { return NoteFeatures(image, (HelloFeatures)request.Features); }
+        if (image.Owned) { return Answer(new ControlReply()); }
         float share = LimitShares.Grant(IoLimits.Of(Map, image), image.Writers.IndexOf(request.Generation),
             Array.ConvertAll(image.Writers.Open, one => facts.ImageLoads.Find(image.Id, one.Generation)));
         return Answer(new ControlReply { ImageAcquireResult = new ImageAcquireResult { LimitShare = share } });
-    }
-
-    /// <summary>Stores the features of an owner that has got its image from an older monitor.</summary>
-    private MonVerdict NoteFeatures(ImageInfo image, HelloFeatures features)
-    {
-        features &= ~HelloFeatures.EncryptedImages; // as in a request to own
-        if (image.OwnerFeatures != 0 || features == 0) { return Answer(new ControlReply()); }
-        MonChanges changes = new(facts.Store);
-        changes.Put(image with { OwnerFeatures = features });
-        return Do(changes);
     }
 
     /// <summary>A key that only reads counts for the first tenant in its rights. But it may make an operator's backups,
@@ -259,8 +214,7 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
             return Refuse(ControlStatus.StatusNotFound, $"that snapshot of {Map.FullName(image.Id)} was removed");
         }
         else if (!facts.ImageUsers.TryNoteReader(new ImageReader(image.Id, instance, request.Description, nowNanos,
-            request.Snapshot, ((HelloFeatures)request.Features).HasFlag(HelloFeatures.Splits),
-            IsGuestIn(image.Pool, part, keyName)), part))
+            request.Snapshot, IsGuestIn(image.Pool, part, keyName)), part))
         {
             return Refuse(ControlStatus.StatusFailed,
                 $"the monitors remember at most {part.Of(MonLimits.Readers)} readers"

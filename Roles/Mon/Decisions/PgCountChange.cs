@@ -21,17 +21,14 @@ internal static class PgCountChange
         {
             HasAutoPgs = true,
             WantedPgCount = int.Min(pool.WantedPgCount, 2 * pool.PgCount), // only the present round must end
-            NeedsSplits = pool.NeedsSplits || pool.IsHeld,
         }
         : request.Pgs == 0 ? pool : pool with
         {
             HasAutoPgs = false,
             WantedPgCount = (int)request.Pgs,
-            NeedsSplits = pool.NeedsSplits || request.Pgs > pool.PgCount,
         };
 
-    public static async ReactorTask<MonVerdict?> WhyNotAsync(MonFacts facts, PoolInfo pool, PoolSetRequest request,
-        long nowNanos)
+    public static async ReactorTask<MonVerdict?> WhyNotAsync(MonFacts facts, PoolInfo pool, PoolSetRequest request)
     {
         if (WhyInvalid(request.Pgs) is { } invalid) { return invalid; }
         if (request is { AutoPgs: true, Pgs: > 0 }) { return MonVerdict.Invalid("give a number of PGs, or auto"); }
@@ -39,11 +36,6 @@ internal static class PgCountChange
         if (request.Pgs > 0 && request.Pgs < present)
         {
             return MonVerdict.WrongState($"pool {pool.Name} has {present} PGs, and PGs never merge");
-        }
-        if (Apply(pool, request).NeedsSplits != pool.NeedsSplits && (GrowthSwitch.WhyNotServers(facts)
-            ?? (request.Force ? null : GrowthSwitch.WhyNotClients(facts, pool, nowNanos))) is { } old)
-        {
-            return MonVerdict.Answer(old);
         }
         if (request.Pgs <= int.Max(pool.PgCount, pool.WantedPgCount)) { return null; }
         return await SplitRoom.WhyNotAsync(facts, pool, (int)request.Pgs, isAutomatic: false) is not { } why ? null

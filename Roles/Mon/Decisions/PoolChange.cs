@@ -32,8 +32,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
             FailureDomain = request.SetDomain ? (FailureDomain)request.FailureDomain : old.FailureDomain,
             DeviceClass = request.SetClass ? request.DeviceClass : old.DeviceClass,
         };
-        if (await PgCountChange.WhyNotAsync(facts, old, request, now.Nanos) is { } wrong) { return wrong; }
-        if (request.Bands && RequestChecks.WhyNoBands(facts) is { } early) { return early; }
+        if (await PgCountChange.WhyNotAsync(facts, old, request) is { } wrong) { return wrong; }
         if (pool == old) { return Finish(request, old, pool, new PoolSetResult()); }
         if (PoolCommands.WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (!request.AllowLessSafety && LessSafety(old, pool) is { } loss)
@@ -48,11 +47,6 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         if (LessSafety(old, pool) is { } risk && await FindLockAsync(pool.Id, now) is { } locked)
         {
             return WrongState($"{risk}, but {locked}");
-        }
-        if (pool.Replicas < old.Replicas && !facts.AllMonsHave(HelloFeatures.DeviceClasses))
-        {
-            return Refuse(ControlStatus.StatusWrongState,
-                "a monitor of an older version could keep a damaged replica: upgrade and start all monitors first");
         }
         if (!new RoomForecast(facts).IsPossible)
         {
@@ -75,12 +69,10 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
     {
         PoolInfo pool = PgCountChange.Apply(placed, request);
         if (request.HasBands) { pool = pool with { HasBands = request.Bands }; }
-        bool hides = pool.NeedsSplits != old.NeedsSplits;
-        result.Hides = hides;
         ControlReply reply = new() { PoolSetResult = result };
         if (request.CheckOnly || pool == old) { return Answer(reply); }
         MonChanges changes = new(facts.Store);
-        if (hides) { GrowthSwitch.TurnOn(Map.Cluster!, changes, pool); } else { changes.Put(pool); }
+        changes.Put(pool);
         return Do(changes, reply);
     }
 

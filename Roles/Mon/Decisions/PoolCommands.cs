@@ -51,7 +51,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             DeviceClass = request.DeviceClass,
             CreatedMillis = wallMillis,
             HasAutoPgs = request.PgCount == 0,
-            IsHeld = GrowthSwitch.HoldsNewPools(facts),
+            HasBands = true,
         };
         if (WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (replicas == 2 && WhyNoPairs(Map.Cluster!, request.AllowLessSafety) is { } unfit) { return unfit; }
@@ -156,11 +156,6 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
         {
             return Invalid($"this is not a name of a class: {Names.Rule}");
         }
-        if (pool.DeviceClass.Length > 0 && !facts.AllMonsHave(HelloFeatures.DeviceClasses))
-        {
-            return Refuse(ControlStatus.StatusWrongState,
-                "a monitor of an older version would place the pool on any OSD: upgrade and start all monitors first");
-        }
         if (pool.DeviceClass.Length > 0 && !facts.Map.Osds.Exists(osd => osd.DeviceClass == pool.DeviceClass))
         {
             return Refuse(ControlStatus.StatusWrongState,
@@ -173,17 +168,10 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
     }
 
     /// <returns>Null if a pool may get two replicas, otherwise the refusal.</returns>
-    public static MonVerdict? WhyNoPairs(ClusterInfo cluster, bool allowsLessSafety)
-    {
-        if (!cluster.Has(ClusterFlag.Sums))
-        {
-            return WrongState("servers before 0.4.0 cannot keep 2 replicas, and the cluster still admits them: first "
-                + "upgrade all monitors and OSDs").With(ErrorCode.UpgradeNeeded);
-        }
-        return allowsLessSafety || TieBreaker.WhyMissing(cluster) is not { } why ? null
+    public static MonVerdict? WhyNoPairs(ClusterInfo cluster, bool allowsLessSafety) =>
+        allowsLessSafety || TieBreaker.WhyMissing(cluster) is not { } why ? null
             : WrongState($"{why}, so its failure would stop a pool with 2 replicas: {TieBreaker.Advice}, or confirm "
                 + "that with --allow-less-safety");
-    }
 
     /// <returns>Null if the number is valid, otherwise the reason why not.</returns>
     private static string? WhyNotReplicas(int replicas) => replicas switch

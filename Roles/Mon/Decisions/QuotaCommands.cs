@@ -25,7 +25,6 @@ internal sealed class QuotaCommands(MonFacts facts, FullPools full)
         {
             return MonVerdict.WrongState($"pool {pool.Name} is a tenant's, and needs this quota: give --tenant 0, too");
         }
-        if (WhyIgnored(request) is { } refusal) { return refusal; }
         if (request.HasMaxProvisionedBytes) { pool = pool with { MaxProvisionedBytes = request.MaxProvisionedBytes }; }
         string note = "";
         if (request.HasMaxUsedBytes)
@@ -48,24 +47,4 @@ internal sealed class QuotaCommands(MonFacts facts, FullPools full)
                 + $"remove some, or an administrator raises it with 'fastblock pool set {pool.Name} --max-provisioned "
                 + $"{SizeText.FormatAtLeast(map.ProvisionedBytesOf(id) + bytes)}'")
                 .With(ErrorCode.QuotaExceeded) : null;
-
-    /// <summary>Every version with snapshots knows quotas. Removing one is always possible.</summary>
-    private MonVerdict? WhyIgnored(PoolQuotaRequest request)
-    {
-        if (request is { MaxProvisionedBytes: 0, MaxUsedBytes: 0 }) { return null; }
-        if (RequestChecks.WhyNotAllMons(facts, HelloFeatures.Snapshots) is { } refusal) { return refusal; }
-        if (request.MaxUsedBytes == 0 || facts.Map.Cluster!.Has(ClusterFlag.Snapshots)) { return null; }
-        foreach (OsdInfo osd in facts.Map.Osds)
-        {
-            _ = facts.TryGetReport(osd.Id, out OsdReport? report);
-            if (osd.Boots == 0 || osd.KeepsSnapshots || report?.Features.HasFlag(HelloFeatures.Snapshots) is true)
-            {
-                continue;
-            }
-            bool isUnheard = osd.Up && report is not { HasStats: true };
-            return MonVerdict.Refuse(isUnheard ? ControlStatus.StatusAgain : ControlStatus.StatusWrongState,
-                $"osd.{osd.Id.Value} is not known to have a version with quotas: start all OSDs, upgraded");
-        }
-        return null;
-    }
 }

@@ -57,8 +57,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
         changes.Put(BackupKeys.Access(repo.Id), access.ToByteArray());
         if (facts.Map.Cluster is { } cluster && !cluster.Has(ClusterFlag.Sites))
         {
-            ulong flags = cluster.Flags | (ulong)ClusterFlag.Snapshots | (ulong)ClusterFlag.Sites;
-            changes.Put(MapKeys.Cluster, (cluster with { Flags = flags }).ToBytes());
+            changes.Put(MapKeys.Cluster, cluster.With(ClusterFlag.Sites).ToBytes());
         }
         facts.JobPauses.NoteRepoWorks(repo.Id);
         return Do(changes);
@@ -117,11 +116,7 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
             return Refuse(ControlStatus.StatusFailed,
                 $"the cluster has {BackupLimits.Repos} repositories, which is the limit: remove one");
         }
-        // An older OSD would refuse the reads of workers, and drop the marks of standbys from its copy of the map.
-        ControlReply? old = facts.Map.Cluster!.Has(ClusterFlag.Sites) ? null
-            : ServerFeatures.WhyNotAll(facts, HelloFeatures.Sites)
-                ?? SnapshotSwitch.WhyNotOsds(facts, nowNanos, "repository");
-        return old is null ? RequestChecks.WhyNoRoom(facts, "repositories") : Answer(old);
+        return RequestChecks.WhyNoRoom(facts, "repositories");
     }
 
     private static string? WhyWrong(RepoRecord repo, RepoAccess access) =>

@@ -23,25 +23,6 @@ internal static class RequestChecks
         return true;
     }
 
-    /// <returns>Null if all monitors have announced the features, otherwise the refusal.</returns>
-    public static MonVerdict? WhyNotAllMons(MonFacts facts, HelloFeatures features)
-    {
-        if (features is HelloFeatures.None || facts.AllMonsHave(features)) { return null; }
-        // Older monitors are refused since the flag was set, so one that is down holds nothing up.
-        if (features is HelloFeatures.Snapshots && facts.Map.Cluster!.Has(ClusterFlag.Snapshots)) { return null; }
-        if (features is HelloFeatures.Sites && facts.Map.Cluster!.Has(ClusterFlag.Sites)) { return null; }
-        string version = features is HelloFeatures.EncryptedImages ? "a version with encrypted images" : "this version";
-        return MonVerdict.Refuse(facts.KnowsMons ? ControlStatus.StatusWrongState : ControlStatus.StatusAgain,
-            $"not every monitor is known to have {version}: start all of them, upgraded, or remove those that are "
-                + "gone for good").With(ErrorCode.UpgradeNeeded);
-    }
-
-    /// <returns>Null if no server that would misplace the objects of a band can take part, otherwise the
-    /// refusal.</returns>
-    public static MonVerdict? WhyNoBands(MonFacts facts) => facts.Map.Cluster!.Has(ClusterFlag.Sums) ? null
-        : MonVerdict.WrongState("servers before 0.4.0 know no bands, and the cluster still admits them: first "
-            + "upgrade all monitors and OSDs").With(ErrorCode.UpgradeNeeded);
-
     /// <summary>Keeps the monitor's log from filling up. A full one could not even record a removal.</summary>
     /// <returns>Null if there is room for further records, otherwise the refusal.</returns>
     public static MonVerdict? WhyNoRoom(MonFacts facts, string what)

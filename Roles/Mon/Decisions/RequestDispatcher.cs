@@ -224,10 +224,6 @@ internal sealed class RequestDispatcher
         long nowNanos, long wallMillis)
     {
         if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }
-        if (RequestChecks.WhyNotAllMons(_facts, RequestRules.Of(request.CommandCase).MonsNeed) is { } old)
-        {
-            return old;
-        }
         if (_split.WhyNot(request, caller, rights, nowNanos) is { } split) { return split; }
         if (_standbys.WhyNot(request, rights, nowNanos) is { } mirrored) { return mirrored; }
         MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
@@ -301,7 +297,7 @@ internal sealed class RequestDispatcher
             ControlRequest.CommandOneofCase.MonMetrics => NoteMetrics(request.MonMetrics),
             ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew, nowNanos),
             ControlRequest.CommandOneofCase.DefaultShards =>
-                ShardCounts.SetDefault(_facts, request.DefaultShards, nowNanos),
+                ShardCounts.SetDefault(_facts, request.DefaultShards),
             ControlRequest.CommandOneofCase.OsdBoot => await _osds.BootAsync(request.OsdBoot, nowNanos),
             ControlRequest.CommandOneofCase.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, nowNanos),
             ControlRequest.CommandOneofCase.OsdStop => _osds.Stop(request.OsdStop),

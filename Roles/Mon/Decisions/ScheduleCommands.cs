@@ -49,8 +49,6 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
             return Refuse(ControlStatus.StatusFailed,
                 $"an image, a group or a pool has at most {ClusterLimits.MaxSchedulesOfTarget} schedules: remove one");
         }
-        if (SnapshotSwitch.WhyNotOsds(facts, now.Nanos) is { } refusal) { return Answer(refusal); }
-        SnapshotSwitch.TurnOn(Map.Cluster!, changes);
         ScheduleRecord schedule = ScheduleRecord.Parser.WithDiscardUnknownFields(true).ParseFrom(asked.ToByteArray());
         (schedule.Id, schedule.CreatedMs) = (old?.Id ?? facts.Store.Revision + 1, old?.CreatedMs ?? now.WallMillis);
         schedule.Paused = old is { Paused: true };

@@ -13,52 +13,25 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// is the cluster's default.</summary>
 internal static class ShardCounts
 {
-    private const string DropOption = "--drop-old-clients";
-
-    public static MonVerdict SetDefault(MonFacts facts, DefaultShardsRequest request, long nowNanos)
+    public static MonVerdict SetDefault(MonFacts facts, DefaultShardsRequest request)
     {
-        if (WhyNot(facts, request.Shards, request.DropOldClients, nowNanos) is { } refusal)
-        {
-            return MonVerdict.Answer(refusal);
-        }
+        if (WhyInvalid(request.Shards) is { } refusal) { return refusal; }
         (ClusterInfo cluster, int shards) = (facts.Map.Cluster!, (int)request.Shards);
         if (shards == cluster.Shards) { return MonVerdict.Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
         Admit(facts.Map, changes, shards);
-        changes.Put(MapKeys.Cluster,
-            (cluster with { Shards = shards, Flags = cluster.Flags | (ulong)ClusterFlag.Splits }).ToBytes());
+        changes.Put(MapKeys.Cluster, (cluster with { Shards = shards }).ToBytes());
         return MonVerdict.Do(changes);
     }
 
     /// <returns>Null if OSDs may have this number of shards, otherwise the refusal.</returns>
-    public static ControlReply? WhyNot(MonFacts facts, uint shards, bool dropsOldClients, long nowNanos)
-    {
-        if (shards is 0 or > ClusterLimits.MaxShards)
-        {
-            return ControlCodec.Reply(ControlStatus.StatusInvalid,
-                $"an OSD has 1 to {ClusterLimits.MaxShards} shards, not {shards}");
-        }
-        if (shards == facts.Map.Cluster!.Shards) { return null; }
-        if (GrowthSwitch.WhyNotServers(facts) is { } older) { return older; }
-        if (dropsOldClients) { return null; }
-        foreach (PoolInfo pool in facts.Map.Pools)
-        {
-            if (GrowthSwitch.WhyNotClients(facts, pool, nowNanos, DropOption) is { } open) { return open; }
-            if (pool is { IsHeld: true, NeedsSplits: false })
-            {
-                return ControlCodec.Reply(ControlStatus.StatusWrongState,
-                    $"clients before 0.3.0 may use pool '{pool.Name}', and lose all pools for good once OSDs differ in "
-                        + $"their shards: upgrade all clients, then add {DropOption}", ErrorCode.UpgradeNeeded);
-            }
-        }
-        return null;
-    }
+    public static MonVerdict? WhyInvalid(uint shards) => shards is 0 or > ClusterLimits.MaxShards
+        ? MonVerdict.Invalid($"an OSD has 1 to {ClusterLimits.MaxShards} shards, not {shards}") : null;
 
-    /// <summary>Prepares all pools for OSDs with a number that <see cref="WhyNot"/> has passed.</summary>
+    /// <summary>Prepares all pools for OSDs with a number that <see cref="WhyInvalid"/> has passed.</summary>
     public static void Admit(ClusterMap map, MonChanges changes, int shards)
     {
         if (shards == map.Cluster!.Shards) { return; }
-        GrowthSwitch.TurnOn(map.Cluster, changes);
         foreach (PoolInfo pool in map.Pools)
         {
             if (pool.Deals is null) { changes.Put(WithDeals(pool)); }
@@ -89,5 +62,5 @@ internal static class ShardCounts
     }
 
     private static PoolInfo WithDeals(PoolInfo pool) =>
-        pool with { Deals = ShardDeals.First(pool.FirstPgCount), NeedsSplits = true, IsHeld = false };
+        pool with { Deals = ShardDeals.First(pool.FirstPgCount) };
 }

@@ -78,8 +78,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     /// <summary>A tenant that has filled its part does not stop its backups.</summary>
     private async ReactorTask<MonVerdict> StartAsync(SnapshotJob job, bool onlyChecks, long nowNanos)
     {
-        if ((await job.WhyNotAsync(facts) ?? (job.Hold is null ? rounds.WhyOverPart(job) : null)
-            ?? SnapshotSwitch.WhyNotOsds(facts, nowNanos)) is { } refusal)
+        if ((await job.WhyNotAsync(facts) ?? (job.Hold is null ? rounds.WhyOverPart(job) : null)) is { } refusal)
         {
             return Answer(refusal);
         }

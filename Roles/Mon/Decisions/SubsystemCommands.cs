@@ -127,7 +127,6 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             return Invalid($"the numbers of volumes are 1 to {ClusterLimits.MaxNamespaces}");
         }
-        if (added.IsReadOnly && WhyNotReadOnly() is { } old) { return old; }
         if (added.Nsid > 0 && subsystem.TryGetNamespace(added.Nsid, out _))
         {
             return Refuse(ControlStatus.StatusExists,
@@ -304,7 +303,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         }
         NamespaceInfo own = subsystem.Namespaces.FirstOrDefault(volume => volume.IsSameAs(added));
         uint nsid = own.Nsid;
-        if (nsid == 0) { return WhyNotGateways("0.3.0", "an image in several subsystems"); }
+        if (nsid == 0) { return null; }
         if (own.IsReadOnly != added.IsReadOnly)
         {
             return Differs($"{name} is {(own.IsReadOnly ? "read-only" : "writable")} in subsystem "
@@ -314,18 +313,6 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             : Refuse(ControlStatus.StatusExists, $"{name} has number {nsid} in subsystem {NameOf(subsystem.Nqn)}")
                 .With(ErrorCode.Differs);
     }
-
-    /// <summary>A monitor before 0.4.0 would not find such a volume by its name. The sums of blocks came with that
-    /// version, and their flag keeps older monitors out.</summary>
-    private MonVerdict? WhyNotReadOnly() => WhyNotGateways("0.4.0", "a read-only volume")
-        ?? (Map.Cluster!.Has(ClusterFlag.Sums) ? null
-            : RequestChecks.WhyNotAllMons(facts, HelloFeatures.BlockSums));
-
-    private MonVerdict? WhyNotGateways(string needed, string what) => Fabrics.Gateways.FirstOrDefault(one => one.IsAlive
-        && facts.Servers.VersionOf(one.Instance, one.Client) is { } version && ProductVersion.IsOlder(version, needed))
-        is null ? null
-        : WrongState($"a gateway is too old for {what}: upgrade it first; 'fastblock versions' names it")
-            .With(ErrorCode.UpgradeNeeded);
 
     private MonVerdict Put(SubsystemInfo subsystem, uint nsid = 0)
     {

@@ -80,11 +80,6 @@ internal sealed class TenantCommands(MonFacts facts)
 
     private MonVerdict? WhyNotTenant(PoolInfo pool)
     {
-        if (!Map.Cluster!.Has(ClusterFlag.Sums))
-        {
-            return WrongState("servers before 0.4.0 would ignore a tenant's bounds, and the cluster still admits them: "
-                + "first upgrade all monitors and OSDs").With(ErrorCode.UpgradeNeeded);
-        }
         if (pool.Name.Contains('.', StringComparison.Ordinal) || pool.Name.Length > MaxNameChars
             || pool.Name.Equals("nqn", StringComparison.OrdinalIgnoreCase))
         {
@@ -106,13 +101,13 @@ internal sealed class TenantCommands(MonFacts facts)
         }
         if (Map.Fabrics.Subsystems.FirstOrDefault(one => one.IsFreeIn(Map)) is { } free)
         {
-            return WrongState($"subsystem {Nqns.Shorten(Map.Cluster.Uuid, free.Nqn)} belongs to no pool, and would "
+            return WrongState($"subsystem {Nqns.Shorten(Map.Cluster!.Uuid, free.Nqn)} belongs to no pool, and would "
                 + "be left to administrators: first give it one with 'fastblock subsystem set', or remove it");
         }
         SubsystemOwners owners = new(facts);
         foreach (SubsystemInfo subsystem in Map.Fabrics.Subsystems.Where(one => one.OwnerIn(Map) != pool.Id))
         {
-            string name = Nqns.Shorten(Map.Cluster.Uuid, subsystem.Nqn);
+            string name = Nqns.Shorten(Map.Cluster!.Uuid, subsystem.Nqn);
             if (owners.PoolIn(name) != pool.Id) { continue; }
             return WrongState($"subsystem {name} of another pool has a name that the tenant would get: remove it");
         }

@@ -73,8 +73,7 @@ internal sealed class TenantGuard(MonFacts facts)
 
     /// <summary>True for the records without a pool that a tenant's own work changes. Each is bounded.</summary>
     private bool IsBookkeeping(string name, MonChanges changes) =>
-        name is StoreKeys.NextImage or StoreKeys.HadLabels or StoreKeys.Withdrawals or MapKeys.Uptime
-        || (name == MapKeys.Cluster && !Map.Cluster!.Has(ClusterFlag.Snapshots)) // the first use sets that flag
+        name is StoreKeys.NextImage or StoreKeys.Withdrawals or MapKeys.Uptime
         || name == BackupKeys.NextSeries || BackupKeys.TryParse(name, BackupKeys.AllSeries, out _) // only with a plan
         || name.StartsWith(StoreKeys.NsidHistory, StringComparison.Ordinal) // its own, or for its few older names
         || (name.StartsWith(HostSecretCommands.Secrets, StringComparison.Ordinal) // its subsystem is judged

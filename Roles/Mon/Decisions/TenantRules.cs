@@ -49,11 +49,6 @@ internal sealed class TenantRules(MonFacts facts)
             return Forbid($"{key.Name} is a tenant's key, and all NVMe hosts would learn of its gateway: use the "
                 + "cluster's gateways, or give 'fastblock nvmf' one image");
         }
-        if (request.ImageRenew is { } renewal && !((HelloFeatures)renewal.Features).HasFlag(HelloFeatures.Splits)
-            && Map.TryGetImage(new ImageId(renewal.Image), out ImageInfo? read) && read.Pool != pool.Id)
-        {
-            return Forbid("a client before 0.3.0 would keep that pool from splitting its PGs: upgrade fastblock there");
-        }
         if (Sabotage.Is(SabotageKind.TenantLiftsLimits)) { return null; }
         if (request.ImageLimit is { } limit && Map.TryGetImage(pool.Id, limit.Image, out ImageInfo? image)
             && image.Limits.With(limit.Set, limit.Unset).In(pool) is var after

@@ -18,10 +18,8 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
     private ClusterMap Map => facts.Map;
 
     /// <returns>Null if an image may have this number of writers, otherwise the refusal.</returns>
-    public static MonVerdict? WhyNotAllow(MonFacts facts, uint writers, long nowNanos) =>
-        writers is 0 or > ClusterLimits.MaxWriters ? Invalid($"an image has 1 to {ClusterLimits.MaxWriters} writers")
-        : writers > 1 && SnapshotSwitch.WhyNotOsds(facts, nowNanos, "image with several writers") is { } refusal
-            ? Answer(refusal) : null;
+    public static MonVerdict? WhyNotAllow(uint writers) => writers is 0 or > ClusterLimits.MaxWriters
+        ? Invalid($"an image has 1 to {ClusterLimits.MaxWriters} writers") : null;
 
     /// <summary>Sets the number of writers. An image that is shared already may be open.</summary>
     public MonVerdict Allow(ImageWritersRequest request, LeaderTime now)
@@ -32,7 +30,7 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
             return NoSuchImage(request.Image);
         }
         if (request.Writers == image.Writers.Most) { return Answer(new ControlReply()); }
-        if (WhyNotAllow(facts, request.Writers, nowNanos) is { } refusal) { return refusal; }
+        if (WhyNotAllow(request.Writers) is { } refusal) { return refusal; }
         if (request.Writers < Math.Max(2, image.Attachments.Writing.Length)
             && AttachmentRules.WhyNotChange(Map, image, image.Attachments.Writing) is { } attached)
         {
@@ -58,7 +56,6 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         if (!doAllFit && image.HasWriters) { image = image.EndWriters(); }
         MonChanges changes = new(facts.Store);
         changes.Put(image with { Writers = image.Writers with { Most = (int)request.Writers } });
-        SnapshotSwitch.TurnOn(Map.Cluster!, changes);
         return Do(changes);
     }
 

@@ -60,21 +60,9 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
             if (old.Has(flag) == now.Has(flag)) { continue; }
             Add(now.Has(flag) ? "FLAG_SET" : "FLAG_UNSET", $"{name} was {(now.Has(flag) ? "set" : "unset")}");
         }
-        if (!old.Has(ClusterFlag.Snapshots) && now.Has(ClusterFlag.Snapshots))
-        {
-            Add("SNAPSHOTS_ENABLED", "the cluster uses snapshots: servers of older versions are refused from now on");
-        }
-        if (!old.Has(ClusterFlag.Splits) && now.Has(ClusterFlag.Splits))
-        {
-            Add("GROWTH_ENABLED", "PGs may split, and OSDs may differ: servers of older versions are refused");
-        }
-        if (!old.Has(ClusterFlag.Sums) && now.Has(ClusterFlag.Sums))
-        {
-            Add("CHECKSUMS_UPGRADED", "new blocks get the checksums of 0.4.0: servers of older versions are refused");
-        }
         if (!old.Has(ClusterFlag.Sites) && now.Has(ClusterFlag.Sites))
         {
-            Add("BACKUPS_ENABLED", "the cluster has a repository: servers of older versions are refused from now on");
+            Add("BACKUPS_ENABLED", "the cluster has its first repository");
         }
         if (now.Level > old.Level)
         {
@@ -200,10 +188,6 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         if (now.HasBands != old.HasBands)
         {
             Add("POOL_CHANGED", $"new images of pool {now.Name} get {(now.HasBands ? "bands" : "no bands")}");
-        }
-        if (now.NeedsSplits && !old.NeedsSplits)
-        {
-            Add("POOL_CHANGED", $"pool {now.Name} is hidden from clients of older versions");
         }
         if (now.PgCount > old.PgCount) { Add("POOL_SPLIT", $"pool {now.Name} has {now.PgCount} PGs"); }
     }

@@ -24,7 +24,7 @@ internal sealed class MonPages(SightFeed feed)
         "/targets" => feed.Take() is { Gap: SightGap.None, Overview.KnowsTargets: true } sight
             ? new PageAnswer("200 OK", "application/json", TargetList.Write(sight), Headers)
             : new PageAnswer("503 Service Unavailable", "text/plain",
-                "the servers are not known now: the leading monitor is missing, new, or of an older version\n", Headers),
+                "the servers are not known now: the leading monitor is missing or new\n", Headers),
         _ => null,
     };
 

@@ -105,7 +105,6 @@ internal static class StatusPage
             + "is. Without a majority commands fail and no image can be opened; running clients go on.",
         SightGap.Election => "The monitors are electing a leader. That usually takes a second.",
         SightGap.LeaderSilent => "The leading monitor does not answer this one.",
-        SightGap.LeaderOld => "The leading monitor runs an older version, which has no figures for this page.",
         _ => "No fresh figures came in time. This monitor or the leading one is starting, overloaded or stuck.",
     };
 
@@ -115,7 +114,6 @@ internal static class StatusPage
         {
             SightGap.NoQuorum => "Start the monitors that are down, or repair the network between them. If the page of "
                 + "another monitor is fine, only this one is cut off.",
-            SightGap.LeaderOld => "Upgrade the other monitors. Until then use <code>fastblock status</code>.",
             _ => "If this stays, open the page of another monitor, and read the logs of the monitors.",
         };
         StringBuilder mons = new();

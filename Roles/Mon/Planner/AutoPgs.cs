@@ -39,23 +39,21 @@ internal sealed class AutoPgs(MonFacts facts)
         {
             long bytes = await PgCountRule.BytesAsync(facts, pool);
             if (bytes >= NotableBytes) { large.Add(pool); }
-            if (pool.IsSplitting || (IsFixed(pool) && bytes < NotableBytes)) { continue; }
+            if (pool.IsSplitting || (!pool.HasAutoPgs && bytes < NotableBytes)) { continue; }
             if (facts.Steps.IsDue(facts.Map.OsdCount / 16)) { await facts.Steps.RestAsync(); }
             int wanted = PgCountRule.Wanted(facts.Map, pool, bytes);
-            if (wanted < pool.PgCount * (IsFixed(pool) ? NotableFactor : 2)) { continue; }
-            if (await WhyNotAsync(pool, nowNanos) is { } why)
+            if (wanted < pool.PgCount * (pool.HasAutoPgs ? 2 : NotableFactor)) { continue; }
+            if (await WhyNotAsync(pool) is { } why)
             {
                 Notes.Add($"pool {pool.Name} has {pool.PgCount} PGs, and should have {wanted}: {why}");
             }
             else if (changes.IsEmpty && await IsWholeAsync(pool)) // the room was counted for one more pool
             {
-                GrowthSwitch.TurnOn(facts.Map.Cluster!, changes, pool with { WantedPgCount = 2 * pool.PgCount });
+                changes.Put(pool with { WantedPgCount = 2 * pool.PgCount });
             }
         }
         await NoteUnevenAsync(large);
     }
-
-    private static bool IsFixed(PoolInfo pool) => pool is { HasAutoPgs: false, WantedPgCount: > 0 };
 
     private async ReactorTask NoteUnevenAsync(List<PoolInfo> pools)
     {
@@ -77,14 +75,9 @@ internal sealed class AutoPgs(MonFacts facts)
         }
     }
 
-    private async ReactorTask<string?> WhyNotAsync(PoolInfo pool, long nowNanos)
+    private async ReactorTask<string?> WhyNotAsync(PoolInfo pool)
     {
-        if (IsFixed(pool)) { return $"its number is fixed; see 'fastblock pool set {pool.Name} --pgs auto'"; }
-        if (GrowthSwitch.WhyNotServers(facts) is { } old) { return old.Text; }
-        if (!pool.HasAutoPgs || pool.IsHeld || GrowthSwitch.WhyNotClients(facts, pool, nowNanos) is not null)
-        {
-            return $"upgrade all its clients, then: fastblock pool set {pool.Name} --pgs auto";
-        }
+        if (!pool.HasAutoPgs) { return $"its number is fixed; see 'fastblock pool set {pool.Name} --pgs auto'"; }
         if (facts.Map.Cluster!.Has(ClusterFlag.Norebalance)) { return "norebalance is set"; }
         return await SplitRoom.WhyNotAsync(facts, pool, 2 * pool.PgCount, isAutomatic: true);
     }

@@ -135,6 +135,6 @@ internal sealed class PgMaker(MonFacts facts)
             Recovery = pg.State is PgState.Creating ? null : new PgRecovery(wallMillis, FromIncarnation: 0),
         });
         if (pg.State is PgState.Creating) { return; }
-        changes.DoubtSnapshots(pg.Id.Pool, facts.AllMonsHave(HelloFeatures.Snapshots));
+        changes.DoubtSnapshots(pg.Id.Pool);
     }
 }

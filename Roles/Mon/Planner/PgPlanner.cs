@@ -77,13 +77,10 @@ internal sealed partial class PgPlanner(MonFacts facts)
     }
 
     /// <summary>Returns the configuration that the PG's leader reports. If the map does not name the leader, its
-    /// followers report in its place. A leader that cannot confirm one is taken to agree with the map.</summary>
+    /// followers report in its place.</summary>
     private PgMembershipRecord? ReportedMembership(PgInfo pg)
     {
-        if (facts.LeaderStat(pg, out OsdId osd) is { } leader)
-        {
-            return leader.Membership ?? (pg.IsUnconfirmed && CannotConfirm(osd) ? pg.Reported!.ToRecord() : null);
-        }
+        if (facts.LeaderStat(pg) is { } leader) { return leader.Membership; }
         PgMembershipRecord? newest = null;
         foreach (PgMember member in pg.Holders)
         {
@@ -95,10 +92,6 @@ internal sealed partial class PgPlanner(MonFacts facts)
         }
         return newest;
     }
-
-    /// <summary>True for an OSD whose version reports only configurations that are newer than the map's.</summary>
-    private bool CannotConfirm(OsdId osd) => facts.TryGetReport(osd, out OsdReport? report)
-        && ProductVersion.IsOlder(report!.Version, "0.4.0");
 
     /// <summary>Finds PGs that have left all the OSDs that the map names: 'mon recover' has gone back to a map from
     /// before their move. Any of their replicas tells the committed configuration, also one without a leader.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
@@ -27,7 +28,7 @@ internal static class ServerList
     public static async ReactorTask<VersionsResult> VersionsAsync(MonFacts facts, MapView view, long nowNanos,
         bool onlyOld = false)
     {
-        VersionsResult result = new() { HasSums = facts.Map.Cluster!.Has(ClusterFlag.Sums) };
+        VersionsResult result = new() { HasSums = Previous.Knows };
         bool seesImages = view.SeesWhole(new PoolId(0));
         foreach ((ServerVersion server, _) in await ListAsync(facts, onlyOld, nowNanos))
         {
@@ -66,7 +67,7 @@ internal static class ServerList
     private static async ReactorTask<List<Row>> ListAsync(MonFacts facts, bool onlyOld, long nowNanos)
     {
         // A client can claim any version, so only monitors and OSDs decide which one is the newest.
-        string newest = ProductVersion.Unreported;
+        string newest = "";
         foreach (MonStatus mon in facts.Mons) { newest = Newer(newest, Of(facts, mon).Version); }
         foreach (OsdInfo osd in facts.Map.Osds)
         {
@@ -108,7 +109,6 @@ internal static class ServerList
                 Old = isOld,
                 KeyName = seen.Report?.KeyName ?? "",
             };
-            if (seen.WritesOnce is { } writesOnce) { server.WritesOnce = writesOnce; }
             rows.Add(new Row(server, seen.Report is { Settings.Count: > 0 } ? seen.Report : null));
         }
     }
@@ -119,9 +119,8 @@ internal static class ServerList
     {
         string name = $"mon.{mon.Id}";
         bool isRunning = mon.InQuorum || mon.UpToDate;
-        ServerReport? report = isRunning && mon.Reports ? facts.Servers.OfNode(name) : null;
-        string version = isRunning && !mon.Reports ? ProductVersion.Unreported : report?.Version ?? "";
-        return new Seen(name, report?.Host ?? mon.Address, version, isRunning, report);
+        ServerReport? report = isRunning ? facts.Servers.OfNode(name) : null;
+        return new Seen(name, report?.Host ?? mon.Address, report?.Version ?? "", isRunning, report);
     }
 
     private static Seen Of(MonFacts facts, OsdInfo osd)
@@ -129,10 +128,9 @@ internal static class ServerList
         string name = $"osd.{osd.Id.Value}";
         OsdReport? heard = osd.Up && facts.TryGetReport(osd.Id, out OsdReport? known) ? known : null;
         string version = heard?.Version ?? "";
-        ServerReport? report = osd.Up && version != ProductVersion.Unreported ? facts.Servers.OfNode(name) : null;
-        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report, heard?.WritesOnce);
+        ServerReport? report = osd.Up ? facts.Servers.OfNode(name) : null;
+        return new Seen(name, osd.Host, report?.Version ?? version, osd.Up, report);
     }
 
-    private readonly record struct Seen(string Name, string Host, string Version, bool IsRunning, ServerReport? Report,
-        bool? WritesOnce = null);
+    private readonly record struct Seen(string Name, string Host, string Version, bool IsRunning, ServerReport? Report);
 }

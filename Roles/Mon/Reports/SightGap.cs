@@ -16,7 +16,4 @@ internal enum SightGap
 
     /// <summary>The leader has not answered in time.</summary>
     LeaderSilent,
-
-    /// <summary>The leader runs a version that makes no overviews.</summary>
-    LeaderOld,
 }

@@ -9,8 +9,8 @@ internal static class MonLimits
     /// within their time-outs.</summary>
     public const int RememberedRequests = 4096;
 
-    /// <summary>The same where no older monitor takes part, and the stores have <see cref="RoomyStoreBytes"/>. Shared
-    /// commits make thousands of outcomes in a second.</summary>
+    /// <summary>The same where the stores have <see cref="RoomyStoreBytes"/>. Shared commits make thousands
+    /// of outcomes in a second.</summary>
     public const int ManyRememberedRequests = 65_536;
 
     /// <summary>Answers that the leader keeps in memory, and so the life of a ticket. It outlasts the wait in a full

@@ -30,8 +30,8 @@ internal sealed record MonOptions
     /// larger than single OSDs, and the others could not hold everything.</summary>
     public int MinInPercent { get; init; } = 75;
 
-    /// <summary>For tests: true while the cluster stands for one of an older release. It is made with plain CRCs and
-    /// the previous level, and keeps that level.</summary>
+    /// <summary>For tests: true while the cluster stands for one of the previous release. It is made with that
+    /// level, and keeps it.</summary>
     public Func<bool> ActsAsOlderRelease { get; init; } = static () => false;
 
     /// <summary>True if the targets of PGs are changed.</summary>

@@ -51,8 +51,7 @@ internal sealed class ImageGates
         // A writer answers once all PGs have its session, and so have ended the strays before it.
         WriterRecord[] writers = image.ListWriters();
         if (!isOwnerSilent && writers is [.., { } newest] && newest.Generation > image.Writers.StraysUpTo
-            && Array.TrueForAll(writers, one => facts.ImageUsers.IsAlive(image, one.Generation, nowNanos))
-            && (!image.Owned || image.OwnerFeatures.HasFlag(HelloFeatures.Snapshots)))
+            && Array.TrueForAll(writers, one => facts.ImageUsers.IsAlive(image, one.Generation, nowNanos)))
         {
             ImageGates clients = new(image, writers.Length) { Count = writers.Length };
             Array.Fill(clients._gates, new Gate { IsNeeded = true });

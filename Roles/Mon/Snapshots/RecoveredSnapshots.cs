@@ -22,7 +22,6 @@ internal static class RecoveredSnapshots
     public static async ReactorTask CompleteAsync(SortedDictionary<string, byte[]> records, ClusterMap copy,
         ClusterMap old, ulong revision, WorkSteps steps)
     {
-        if (!copy.Cluster!.Has(ClusterFlag.Snapshots)) { return; }
         // Changes after the copy's epoch are lost. One may have removed a snapshot, whose blocks are freed by now.
         foreach (PoolInfo pool in copy.Pools)
         {

@@ -169,8 +169,7 @@ internal sealed class SnapshotRounds(MonFacts facts)
             return;
         }
         // A command is then decided again, and finds the refusal itself.
-        if (now >= job.WantedUntilNanos
-            || (SnapshotSwitch.WhyNotOsds(facts, now) ?? await job.WhyNotAsync(facts)) is not null)
+        if (now >= job.WantedUntilNanos || await job.WhyNotAsync(facts) is not null)
         {
             End(job);
             return;
@@ -180,7 +179,6 @@ internal sealed class SnapshotRounds(MonFacts facts)
             DueNanos = Math.Min(DueNanos, job.NotBeforeNanos = now + LookNanos);
             return;
         }
-        SnapshotSwitch.TurnOn(Map.Cluster!, results.Changes);
         SnapshotRound round = job.Round = new SnapshotRound(facts.Store.Revision + 1, gates, job.Failures);
         foreach (ImageGates one in gates) { _running.Add(one.Image.Id.Value, (round, one)); }
         if (round.IsAnswered) { Finish(job, results); }

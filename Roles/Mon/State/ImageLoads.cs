@@ -37,7 +37,7 @@ internal sealed class ImageLoads(long ttlNanos)
         _readers.Clear();
     }
 
-    /// <summary>Takes the figures of a renewal that was granted. Older clients send none.</summary>
+    /// <summary>Takes the figures of a renewal that was granted.</summary>
     /// <param name="part">For a reader: its part of the entries.</param>
     public void Note(ImageRenewRequest renewal, long nowNanos, bool isShared = false, TenantPart part = default)
     {

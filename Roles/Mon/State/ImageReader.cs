@@ -9,4 +9,4 @@ namespace Fastblock.Roles.Mon.State;
 /// <param name="Snapshot">0 = it reads the image itself.</param>
 /// <param name="IsGuest">True if a tenant reads another pool's image, whose owner it must not hold up.</param>
 internal sealed record ImageReader(ImageId Image, Guid Instance, string Description, long HeardNanos, ulong Snapshot,
-    bool KnowsSplits, bool IsGuest);
+    bool IsGuest);

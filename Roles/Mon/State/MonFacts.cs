@@ -62,8 +62,8 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
     /// <summary>True if the store is older than this process, and so may be an old copy; set by the server.</summary>
     public bool MayBeCopy { get; set; }
 
-    /// <summary>Returns true if all monitors have announced the features, at the time of the call.</summary>
-    public Func<HelloFeatures, bool> AllMonsHave { get; set; } = _ => true;
+    /// <summary>Returns true if all monitors have announced that they can keep keys.</summary>
+    public Func<bool> AllMonsKeepKeys { get; set; } = () => true;
 
     /// <summary>Returns true if all monitors have announced the level of this release, or a higher one.</summary>
     public Func<bool> AllMonsHaveOwnLevel { get; set; } = () => true;
@@ -232,6 +232,6 @@ internal sealed class MonFacts(MonStore store, MonOptions options)
 
     /// <summary>Returns the number of outcomes of commands to keep.</summary>
     public ulong CountKeptOutcomes() =>
-        Map.Cluster!.Has(ClusterFlag.Sums) && SmallestStore().LogBytes >= MonLimits.RoomyStoreBytes
+        SmallestStore().LogBytes >= MonLimits.RoomyStoreBytes
             ? MonLimits.ManyRememberedRequests : Options.RememberedRequests;
 }

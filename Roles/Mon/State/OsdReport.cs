@@ -51,8 +51,8 @@ internal sealed class OsdReport
     /// <summary>OSDs that count as down, but tell this one that they take no new data.</summary>
     public IReadOnlyList<uint> FullPeers { get; set; } = [];
 
-    /// <summary>True if the OSD reports on its peers. An older version does not, and would not notice when
-    /// the others reach it again.</summary>
+    /// <summary>True if the OSD reports on its peers. One that has none would not notice when the others reach it
+    /// again.</summary>
     public bool TellsOfPeers => HeardPeers.Count + SilentPeers.Count > 0;
 
     /// <summary>Time from which most of its peers could not reach the OSD; long.MaxValue if they can.</summary>
@@ -66,7 +66,7 @@ internal sealed class OsdReport
     /// and the bytes that are free there for all users. Source 0 = all storage of the device is allocated.</summary>
     public (ulong Source, long WantedBytes, long FreeBytes) Room { get; set; }
 
-    /// <summary>Room that the records take, by shard; empty = not heard yet, or an older version.</summary>
+    /// <summary>Room that the records take, by shard; empty = not heard yet.</summary>
     public IReadOnlyList<ShardRecords> Records { get; set; } = [];
 
     /// <summary>The images that take the most room in the PGs that the OSD leads.</summary>
@@ -86,20 +86,8 @@ internal sealed class OsdReport
     /// <summary>Room that was added to the device, and is not in use.</summary>
     public long SpareBytes { get; set; }
 
-    /// <summary>True if all shards have the format that writes small writes once; null = not heard yet.</summary>
-    public bool? WritesOnce { get; set; }
-
-    /// <summary>True if a shard has switched its checksums.</summary>
-    public bool KeepsSums { get; set; }
-
     /// <summary>Level that the OSD has told this leader last.</summary>
     public uint Level { get; set; }
-
-    /// <summary>Features that the OSD has told this leader.</summary>
-    public HelloFeatures Features { get; set; }
-
-    /// <inheritdoc cref="OsdInfo.KeepsSnapshots"/>
-    public bool KeepsSnapshots => WritesOnce == true && Features.HasFlag(HelloFeatures.Snapshots);
 
     /// <summary>True if everybody who reaches the OSD can read its metrics.</summary>
     public bool HasOpenMetrics { get; set; }
@@ -107,10 +95,10 @@ internal sealed class OsdReport
     /// <summary>True if data of clients lie where other programs look for their signatures.</summary>
     public bool LacksMargins { get; set; }
 
-    /// <summary>Place of the OSD's metrics; null = it serves none, or is of an older version.</summary>
+    /// <summary>Place of the OSD's metrics; null = it serves none.</summary>
     public MetricsTarget? Metrics { get; set; }
 
-    /// <summary>Recent I/O of clients; null = the OSD is of an older version.</summary>
+    /// <summary>Recent I/O of clients; null = not heard yet.</summary>
     public IoLoad? Load { get; set; }
 
     /// <summary>Faults that the OSD works around. Its list of owners is not kept.</summary>
@@ -178,7 +166,7 @@ internal sealed class OsdReport
         Strangers.Clear();
         Moved.Clear();
         Unlisted.Clear();
-        (Version, WritesOnce) = ("", null);
+        Version = "";
         HasStats = false;
         IsBack = true;
     }

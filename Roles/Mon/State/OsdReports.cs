@@ -214,7 +214,7 @@ internal sealed class OsdReports
         PgId id = new(stat.Pg);
         _ = report.Unlisted.Remove(id);
         if (stat is { Removed: false, Durable: true, Aside: PgAside.None, Incarnation: > 0 }
-            && report.Features.HasFlag(HelloFeatures.Splits) && report.Unlisted.Count < ClusterLimits.MaxPgsPerPool
+            && report.Unlisted.Count < ClusterLimits.MaxPgsPerPool
             && id.Number < ClusterLimits.MaxPgsPerPool && map.TryGetPool(id.Pool, out _) && !map.TryGetPg(id, out _))
         {
             report.Unlisted[id] = stat.Incarnation;

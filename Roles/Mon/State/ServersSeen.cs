@@ -97,7 +97,6 @@ internal sealed class ServersSeen(Func<string, TenantPart> partOf)
     /// <summary>Returns a version from a request in a form that may be kept and printed.</summary>
     public static string Clean(string version)
     {
-        if (version.Length == 0) { return ProductVersion.Unreported; }
         foreach (char c in version)
         {
             if (c is <= ' ' or > '~') { return "invalid"; }

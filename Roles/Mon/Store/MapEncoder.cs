@@ -27,7 +27,6 @@ internal sealed class MapEncoder(MonStore store)
 
     private readonly List<EncodedChange> _changes = [];
     private readonly List<ChangeGroups> _groups = [];
-    private (ulong AsOf, ulong At) _hidden;
 
     /// <summary>Number of changes and maps encoded so far: for tests.</summary>
     public int Made { get; private set; }
@@ -35,33 +34,16 @@ internal sealed class MapEncoder(MonStore store)
     public ulong Revision => store.Revision;
 
     /// <summary>True if a watcher with this revision can only be sent everything.</summary>
-    public bool NeedsWhole(ulong revision, WatchScope scope) => NeedsWhole(revision) || revision < HiddenAt(scope);
+    public bool NeedsWhole(ulong revision) => revision == 0 || revision < store.HistoryFrom;
 
-    private bool NeedsWhole(ulong revision) => revision == 0 || revision < store.HistoryFrom;
-
-    /// <summary>Returns a revision since which no further pool was hidden from a client without splits. An earlier map
-    /// may have its PGs and images, whose records have not changed.</summary>
-    private ulong HiddenAt(WatchScope scope)
-    {
-        if (scope.KnowsSplits) { return 0; }
-        if (_hidden.AsOf == store.Revision) { return _hidden.At; }
-        _hidden = (store.Revision, 0);
-        foreach (PoolInfo pool in store.Map.Pools)
-        {
-            if (pool.NeedsSplits) { _hidden.At = Math.Max(_hidden.At, pool.Changed.Value); }
-        }
-        return _hidden.At;
-    }
-
-    /// <summary>Returns a text that is equal for watchers whose versions hide the same records.</summary>
-    private string VersionOf(WatchScope scope) =>
-        scope.KnowsAll ? "" : $"{(ulong)scope.Features} {scope.Level} {HiddenAt(scope)} ";
+    /// <summary>Returns a text that is equal for watchers whose releases hide the same records.</summary>
+    private static string VersionOf(WatchScope scope) => scope.KnowsAll ? "" : $"level {scope.Level} ";
 
     /// <summary>Returns the change to send to a watcher that has <paramref name="revision"/>.</summary>
     /// <param name="least">No kept change that ends before this revision will do, unless it is current.</param>
     public EncodedChange ChangeSince(ulong revision, WatchScope scope, ulong least = 0)
     {
-        ulong from = NeedsWhole(revision, scope) ? 0 : revision;
+        ulong from = NeedsWhole(revision) ? 0 : revision;
         string signature = VersionOf(scope);
         ChangeGroups? groups = null;
         if (scope.View.SeesAll) { signature += "all"; }

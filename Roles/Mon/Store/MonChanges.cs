@@ -30,7 +30,7 @@ internal sealed class MonChanges(MonStore store)
 
     /// <summary>Puts a record. Fields of the old one that only a newer version knows stay in it.</summary>
     public void Put(string key, byte[] value) =>
-        _changes[key] = store.TryGet(key, out StoreValue before) ? RecordFields.Keep(key, before.Bytes, value) : value;
+        _changes[key] = value;
 
     public void Delete(string key) => _changes[key] = null;
 
@@ -78,7 +78,6 @@ internal sealed class MonChanges(MonStore store)
         if (labels.Count > 0)
         {
             Put(key, new LabelRecord { Image = image, Labels = { labels } }.ToByteArray());
-            if (!store.TryGet(StoreKeys.HadLabels, out _)) { Put(StoreKeys.HadLabels, [1]); }
         }
         else if (store.TryGet(key, out _)) { Delete(key); }
     }
@@ -115,12 +114,9 @@ internal sealed class MonChanges(MonStore store)
 
     /// <summary>Notes that a PG may have lost writes. Diffs from the pool's present snapshots would not show
     /// that, and an unfinished copy must begin again.</summary>
-    /// <param name="allMonsKnow">True if all monitors have announced snapshots.</param>
-    public void DoubtSnapshots(PoolId id, bool allMonsKnow)
+    public void DoubtSnapshots(PoolId id)
     {
-        bool isKnown = allMonsKnow || store.Map.Cluster!.HasOwnLevel || store.Map.Cluster.Has(ClusterFlag.Snapshots)
-            || store.Map.Images.Any(image => image.Unfinished is not null); // a monitor may be down
-        if (isKnown && store.Map.TryGetPool(id, out PoolInfo? pool))
+        if (store.Map.TryGetPool(id, out PoolInfo? pool))
         {
             Put(pool with { RecoveredAt = store.Revision + 1 });
         }

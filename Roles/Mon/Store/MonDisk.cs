@@ -21,7 +21,10 @@ namespace Fastblock.Roles.Mon.Store;
 internal sealed class MonDisk(KvStore kv) : ILogListener
 {
     private const int StateBytes = 24;
-    private const uint StateVersion = 1;
+
+    /// <summary>Versions 1 to 4 have the same layout. The number keeps releases before 0.4.0 out.</summary>
+    private const uint StateVersion = 4;
+
     private const string ValuePrefix = "m/";
 
     private readonly KvBatch _batch = new();
@@ -37,22 +40,6 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
 
     /// <summary>Raft index up to which the store on this device is durable without the raft log.</summary>
     public ulong DurableApplied { get; private set; }
-
-    /// <summary>Version of the state record once the cluster uses snapshots or splits. The layout is the same, but
-    /// versions that would ignore locks or depths refuse the device.</summary>
-    private const uint SnapshotsVersion = 2;
-
-    /// <summary>The same once blocks get sums: versions that would admit an older OSD refuse the device.</summary>
-    private const uint SumsVersion = 3;
-
-    /// <summary>The same after the first repository: versions that would ignore standbys refuse the device.</summary>
-    private const uint SitesVersion = 4;
-
-    public bool RefusesOlder { get; set; }
-
-    public bool HasSums { get; set; }
-
-    public bool HasSites { get; set; }
 
     /// <summary>True if the device failed: nothing more becomes durable.</summary>
     public bool HasFailed { get; private set; }
@@ -72,8 +59,7 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
         if (kv.TryGet(StateKey, out ReadOnlySpan<byte> state))
         {
             if (state.Length != StateBytes
-                || BinaryPrimitives.ReadUInt32LittleEndian(state)
-                    is not (StateVersion or SnapshotsVersion or SumsVersion or SitesVersion))
+                || BinaryPrimitives.ReadUInt32LittleEndian(state) is 0 or > StateVersion)
             {
                 return false;
             }
@@ -179,8 +165,7 @@ internal sealed class MonDisk(KvStore kv) : ILogListener
         {
             Span<byte> state = stackalloc byte[StateBytes];
             state.Clear();
-            BinaryPrimitives.WriteUInt32LittleEndian(state,
-                HasSites ? SitesVersion : HasSums ? SumsVersion : RefusesOlder ? SnapshotsVersion : StateVersion);
+            BinaryPrimitives.WriteUInt32LittleEndian(state, StateVersion);
             BinaryPrimitives.WriteUInt64LittleEndian(state[8..], change.Applied);
             BinaryPrimitives.WriteUInt64LittleEndian(state[16..], change.Revision);
             return _batch.TryPut(StateKey, state);

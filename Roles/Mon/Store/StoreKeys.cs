@@ -68,9 +68,6 @@ internal static class StoreKeys
     /// <summary>Outcomes of commands, by number.</summary>
     public const string Requests = "req/";
 
-    /// <summary>Mark of a store that has had labels, so all its monitors have known them.</summary>
-    public const string HadLabels = "user/labelled";
-
     public const string LabelPrefix = MapKeys.Labels;
 
     /// <summary>Returns the beginning of the keys that a tenant has to itself in a ring, such as "req/".</summary>

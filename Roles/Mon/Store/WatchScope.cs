@@ -13,8 +13,8 @@ internal sealed class WatchScope
 {
     private readonly string[] _prefixes;
 
-    /// <param name="features">What the watcher understands. It does not get records that it would misread.</param>
-    public WatchScope(WatchRequest request, MapView view, HelloFeatures features, uint level = Levels.Own)
+    /// <param name="level">Level of the watcher's release. It gets no record that it would misread.</param>
+    public WatchScope(WatchRequest request, MapView view, uint level = Levels.Own)
     {
         List<string> prefixes = [];
         foreach (string prefix in request.Prefixes)
@@ -27,13 +27,14 @@ internal sealed class WatchScope
         }
         _prefixes = prefixes.Count is > 0 and <= MonLimits.WatchPrefixes ? [.. prefixes] : [MapKeys.Prefix];
         Prefixes = string.Join('\n', _prefixes);
-        (View, Features) = (view, features & AnnouncedFeatures.OfClient);
+        View = view;
         Level = Math.Min(level, Levels.Own);
     }
 
     private WatchScope(WatchScope other, MapView view)
     {
-        (_prefixes, Prefixes, Features) = (other._prefixes, other.Prefixes, other.Features);
+        _prefixes = other._prefixes;
+        Prefixes = other.Prefixes;
         View = view;
         Level = other.Level;
     }
@@ -43,16 +44,11 @@ internal sealed class WatchScope
 
     public MapView View { get; }
 
-    /// <summary>Only those of clients, so that equal scopes share their encoded maps.</summary>
-    public HelloFeatures Features { get; }
-
     /// <summary>Level of the watcher's release, up to the own one.</summary>
     public uint Level { get; }
 
     /// <summary>True if no record is too new for the watcher.</summary>
-    public bool KnowsAll => Features == AnnouncedFeatures.OfClient && Level == Levels.Own;
-
-    public bool KnowsSplits => (Features & HelloFeatures.Splits) != 0;
+    public bool KnowsAll => Level == Levels.Own;
 
     /// <summary>Returns the same wishes with other rights.</summary>
     public WatchScope With(MapView view) => new(this, view);
@@ -70,20 +66,10 @@ internal sealed class WatchScope
     public bool Shows(ClusterMap map, string key)
     {
         if (!KnowsAll && MapKeys.TryParseImage(key, out ImageId id) && map.TryGetImage(id, out ImageInfo? image)
-            && WouldMisuse(image))
+            && image.ClientsNeedLevel > Level)
         {
             return false;
         }
-        return (KnowsSplits || !NeedsSplits(map, key)) && (View.SeesAll || View.Sees(map, key));
-    }
-
-    private bool WouldMisuse(ImageInfo image) => (image.ClientsNeed & ~Features) != 0 || image.ClientsNeedLevel > Level;
-
-    private static bool NeedsSplits(ClusterMap map, string key)
-    {
-        PoolId id = MapKeys.TryParsePg(key, out PgId pg) ? pg.Pool
-            : MapKeys.TryParseImage(key, out ImageId image) && map.TryGetImage(image, out ImageInfo? info) ? info.Pool
-            : MapKeys.TryParsePool(key, out PoolId named) ? named : default;
-        return map.TryGetPool(id, out PoolInfo? pool) && pool.NeedsSplits;
+        return View.SeesAll || View.Sees(map, key);
     }
 }

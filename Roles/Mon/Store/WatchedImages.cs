@@ -55,7 +55,7 @@ internal sealed class WatchedImages(MonStore store, ControlSession session, Watc
         bool isDue = _unanswered.Count > 0 || _sent.Revision == 0 || _sent.Revision < _awaitedRevision
             || nowNanos - _sent.Nanos >= EpochNanos;
         if (revision == store.Revision && !isDue) { return null; }
-        ChangeGroups? changes = maps.NeedsWhole(revision, scope) ? null : maps.GroupsSince(revision);
+        ChangeGroups? changes = maps.NeedsWhole(revision) ? null : maps.GroupsSince(revision);
         SortedSet<ulong> due = DueAmong(_ids);
         if (store.Mapped.Of(_machine) is { } mapped)
         {

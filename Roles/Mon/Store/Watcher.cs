@@ -63,7 +63,7 @@ internal sealed class Watcher
         _change is null && _revision != 0 && _revision >= revision && Images is not { IsBehind: true };
 
     /// <summary>True if the next thing to send is the whole map.</summary>
-    public bool NeedsWhole(MapEncoder maps) => _change is null && maps.NeedsWhole(_revision, _scope);
+    public bool NeedsWhole(MapEncoder maps) => _change is null && maps.NeedsWhole(_revision);
 
     /// <summary>Sends the next part of the change, if the connection takes it.</summary>
     /// <returns>Number of bytes sent; 0 if the watcher is up to date, or too slow at present.</returns>

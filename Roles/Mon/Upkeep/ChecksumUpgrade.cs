@@ -9,7 +9,7 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Upkeep;
 
-/// <summary>Gives an upgraded cluster block sums, and has each PG scrub its blocks with plain CRCs once
+/// <summary>Has each PG of an upgraded cluster scrub its blocks with plain CRCs once
 /// (docs/design/object-store.md, "Checksums").</summary>
 internal sealed class ChecksumUpgrade(MonFacts facts)
 {
@@ -27,7 +27,7 @@ internal sealed class ChecksumUpgrade(MonFacts facts)
     /// tells which release has made it, and the previous one compared neither the blocks of snapshots nor those of busy
     /// objects.</summary>
     public static ClusterInfo Begin(ClusterInfo cluster, long wallMillis) =>
-        cluster.With(ClusterFlag.Sums) with { ScrubDueMillis = Math.Max(1, wallMillis) };
+        cluster with { ScrubDueMillis = Math.Max(1, wallMillis) };
 
     /// <summary>Notes the scrubs' progress, and ends the upgrade when the leaders of all PGs have reported theirs.
     /// </summary>
@@ -53,10 +53,6 @@ internal sealed class ChecksumUpgrade(MonFacts facts)
     public List<string> ListStalled(long nowNanos)
     {
         ClusterInfo cluster = facts.Map.Cluster!;
-        if (!cluster.HasOwnLevel && !cluster.Has(ClusterFlag.Sums) && nowNanos - facts.SinceNanos > PatienceNanos)
-        {
-            return ["new blocks get plain CRCs until all monitors and OSDs are upgraded"];
-        }
         long dueForMillis = facts.ReadWallMillis() - cluster.ScrubDueMillis;
         if (cluster.ScrubDueMillis == 0 || dueForMillis <= PatienceNanos / Units.NanosPerMilli) { return []; }
         bool isStalled = nowNanos - Math.Max(_progressNanos, facts.SinceNanos) > PatienceNanos;

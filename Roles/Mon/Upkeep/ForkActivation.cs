@@ -59,8 +59,7 @@ internal sealed class ForkActivation(MonFacts facts)
                     continue;
                 }
                 PgForks.Begin(changes, pool, parent, incarnation, isNew: false);
-                GrowthSwitch.TurnOn(Map.Cluster!, changes,
-                    pool with { WantedPgCount = Math.Max(pool.WantedPgCount, 2 * pool.PgCount) });
+                changes.Put(pool with { WantedPgCount = Math.Max(pool.WantedPgCount, 2 * pool.PgCount) });
                 if (changes.Entries.Count >= MonLimits.PgsPerTransaction) { return; }
             }
         }

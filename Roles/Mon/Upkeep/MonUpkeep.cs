@@ -51,7 +51,6 @@ internal sealed class MonUpkeep(MonFacts facts)
         _permits.DeleteDoubted(changes);
         await FullPools.MarkAsync(changes);
         if (changes.IsEmpty) { _forks.Adopt(changes); }
-        if (changes.IsEmpty) { ServerFeatures.FollowOsds(facts, changes); }
         if (changes.IsEmpty) { LevelUpkeep.Raise(facts, changes); }
         if (changes.IsEmpty) { await Checksums.FollowAsync(changes, nowNanos); }
         if (!changes.IsEmpty) { return changes; } // the steps below may write the records of pools, too

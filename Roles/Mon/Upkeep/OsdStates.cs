@@ -38,7 +38,6 @@ internal sealed class OsdStates(MonFacts facts)
             if (isKnown && report is { HasStats: true })
             {
                 now = now with { Full = IsFull(osd, report, nowNanos), NearFull = IsNearFull(osd, report, shared) };
-                if (report.KeepsSnapshots && !now.KeepsSnapshots) { now = now with { KeepsSnapshots = true }; }
             }
             bool areEnoughLeft = (inCount - 1) * 100L >= (long)known * facts.Options.MinInPercent;
             if (IsOverdue(now, nowNanos) && (areEnoughLeft || awaited.Contains(osd.Id)))

@@ -75,7 +75,6 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
         {
             return (reply.Status switch
             {
-                ControlStatus.StatusInvalid => NvmeStatus.InvalidOpcode, // older monitors
                 ControlStatus.StatusPermission => NvmeStatus.AccessTransition,
                 _ => NvmeStatus.InternalError,
             }, null);

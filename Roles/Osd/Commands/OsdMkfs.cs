@@ -20,7 +20,7 @@ internal static class OsdMkfs
 {
     /// <summary>Place of a new OSD, sent to the monitors once.</summary>
     /// <param name="Shards">0 = the cluster's default.</param>
-    internal sealed record Place(string Host, string Rack, ulong Weight, int Shards = 0, bool DropsOldClients = false)
+    internal sealed record Place(string Host, string Rack, ulong Weight, int Shards = 0)
     {
         /// <summary>Empty = the class that the OSD detects at its first start.</summary>
         public string DeviceClass { get; init; } = "";
@@ -100,7 +100,6 @@ internal static class OsdMkfs
         Machine = HostName.Full,
         Weight = place.Weight,
         Shards = (uint)place.Shards,
-        DropOldClients = place.DropsOldClients,
         SizeBytes = sizeBytes,
     };
 

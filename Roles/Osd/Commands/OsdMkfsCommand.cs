@@ -54,7 +54,6 @@ internal static class OsdMkfsCommand
             Description = "As many cores can serve this OSD. Default: see 'osd default-shards'.",
             HelpName = "N",
         };
-        Option<bool> drop = ShardOptions.DropOldClients();
         Option<bool> force = new("--force")
         {
             Description = "Overwrite a device that belongs to a cluster or holds anything else. Its data is lost.",
@@ -62,7 +61,7 @@ internal static class OsdMkfsCommand
         ManualCommand mkfs = new("mkfs", "Prepare a device for a new OSD and get an id for it.",
             "fastblock osd mkfs --device /dev/nvme1n1 --mon 10.0.0.1:7300",
             "fastblock osd mkfs --device ./osd0.img --size 20G --host a");
-        foreach (Option option in (Option[])[device, size, host, rack, ClassOption.Option, weight, shards, drop, force])
+        foreach (Option option in (Option[])[device, size, host, rack, ClassOption.Option, weight, shards, force])
         {
             mkfs.Options.Add(option);
         }
@@ -71,7 +70,7 @@ internal static class OsdMkfsCommand
             parsed.GetRequiredValue(device),
             parsed.GetValue(size) is string text ? DeviceFile.ParseSize(text) : 0,
             new OsdMkfs.Place(parsed.GetValue(host) ?? HostName.Full, parsed.GetValue(rack) ?? "",
-                parsed.GetValue(weight), ShardOptions.Check(parsed.GetValue(shards)) ?? 0, parsed.GetValue(drop))
+                parsed.GetValue(weight), ShardOptions.Check(parsed.GetValue(shards)) ?? 0)
             {
                 DeviceClass = ClassOption.Of(parsed),
             },

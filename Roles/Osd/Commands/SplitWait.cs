@@ -20,7 +20,7 @@ internal static class SplitWait
     public static async ReactorTask RunAsync(Reactor reactor, ClusterMap map, int shards)
     {
         (long began, long grew, int pgs) = (reactor.NowNanos, reactor.NowNanos, map.PgCount);
-        while (Uneven().Any(pool => pool is { HasAutoPgs: true, IsHeld: false })
+        while (Uneven().Any(pool => pool.HasAutoPgs)
             && reactor.NowNanos < Math.Min(began + LongestNanos, grew + QuietNanos))
         {
             await reactor.Delay(100 * Units.NanosPerMilli);

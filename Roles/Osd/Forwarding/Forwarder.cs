@@ -96,7 +96,7 @@ internal sealed class Forwarder(PgShard shard)
 
     private static PeerLink? LeaderOf(PgReplica pg) =>
         pg.Group is { LeaderHint: { IsNone: false } id } && pg.Group.FindLink(id) is { IsUp: true } link
-            && !link.Condition.IsAway && (link.Features & HelloFeatures.HalfFailures) > 0 ? link : null;
+            && !link.Condition.IsAway ? link : null;
 
     private static Errno Send(PeerLink leader, DataRequest request, PooledBuffer? payload)
     {

@@ -64,9 +64,6 @@ internal sealed class OutlierWatch
     /// <inheritdoc cref="OsdOptions.OutlierNanos"/>
     public long FloorNanos { get; set; }
 
-    /// <summary>False for an OSD that acts like an older version.</summary>
-    public bool TellsPeers { get; init; } = true;
-
     /// <summary>Called after each look.</summary>
     public Action<long>? OnLooked { get; init; }
 
@@ -124,7 +121,7 @@ internal sealed class OutlierWatch
     /// connection is given up.</summary>
     public void OnLinkUp(PeerLink link)
     {
-        if (TakesVitals(link)) { Ask(PeerOf(link), _shard.Reactor.NowNanos); }
+        Ask(PeerOf(link), _shard.Reactor.NowNanos);
     }
 
     /// <returns>False if the frame is malformed.</returns>
@@ -185,7 +182,7 @@ internal sealed class OutlierWatch
     {
         foreach (PeerLink link in Host.Links)
         {
-            if (link.IsUp && TakesVitals(link)) { _ = PeerOf(link); }
+            if (link.IsUp) { _ = PeerOf(link); }
         }
         string own = _shard.Map.TryGetOsd(_shard.Identity.Id, out OsdInfo? self) ? self.Host : "";
         foreach (PeerVitals peer in _peers.Values)
@@ -200,14 +197,8 @@ internal sealed class OutlierWatch
         for (int i = _peers.Count - 1; i >= 0; i--)
         {
             PeerVitals peer = _peers.Values[i];
-            if (TakesVitals(peer.Link))
-            {
-                peer.Look(now, OutageLooks, lagNanos);
-                Follow(peer, now);
-                continue;
-            }
-            _ = _peers.Remove(peer.Link.End, out _); // it came back as an older version
-            Host.SetCondition(peer.Link, default);
+            peer.Look(now, OutageLooks, lagNanos);
+            Follow(peer, now);
         }
     }
 
@@ -217,8 +208,7 @@ internal sealed class OutlierWatch
         IsSlow: peer.Told.Has(VitalFlags.SenderIsSlow),
         IsOnProbation: FloorNanos > 0 && peer.IsOnProbation(now) && !Sabotage.Is(SabotageKind.LostPeerPreferred),
         IsAway: peer.IsAway,
-        IsSilent: peer.IsSilent,
-        HeedsShunning: true));
+        IsSilent: peer.IsSilent));
 
     private void Decide(long now)
     {
@@ -377,8 +367,6 @@ internal sealed class OutlierWatch
         Load = _load,
         Epoch = _shard.Map.Epoch.Value,
     };
-
-    private bool TakesVitals(PeerLink link) => TellsPeers && (link.Features & HelloFeatures.HalfFailures) > 0;
 
     private PeerVitals PeerOf(PeerLink link)
     {

@@ -36,7 +36,7 @@ internal readonly record struct Vitals
     /// <summary>Bytes per second that the sender reads and writes for clients.</summary>
     public long Load { get; init; }
 
-    /// <summary>Epoch of the sender's map; 0 = it has none, or is an older version.</summary>
+    /// <summary>Epoch of the sender's map; 0 = it has none.</summary>
     public ulong Epoch { get; init; }
 
     public bool Has(VitalFlags flag) => (Flags & flag) != 0;

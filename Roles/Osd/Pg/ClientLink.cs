@@ -28,17 +28,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     /// <inheritdoc cref="ImageRights.PartIn"/>
     public TenantPart Part => _rights.PartIn(shard.Map);
 
-    /// <summary>True if the client is known to stamp its changes. Requests that a follower passes on may be of any
-    /// client.</summary>
-    public bool SendsStamps =>
-        connection.PeerHello.Role is PeerRole.Client && (connection.PeerHello.Features & HelloFeatures.Snapshots) != 0;
-
-    /// <summary>False for an older client, which would open its image at a parent only. A follower that passes requests
-    /// on judges its own clients.</summary>
-    public bool KnowsSplits =>
-        connection.PeerHello.Role is PeerRole.Osd || (connection.PeerHello.Features & HelloFeatures.Splits) != 0;
-
-    /// <summary>True also for older clients, and for requests that a follower passes on.</summary>
+    /// <summary>True also for requests that a follower passes on.</summary>
     public bool MayBeGateway => (connection.PeerHello.Features & HelloFeatures.NoGateway) == 0;
 
     /// <summary>True if reads wait until the client has taken other answers.</summary>
@@ -124,7 +114,7 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     /// <summary>Sends an answer without data.</summary>
     public void Answer(in DataReply reply)
     {
-        if (IsClosed || TryHideSplit(in reply)) { return; }
+        if (IsClosed) { return; }
         Span<byte> body = stackalloc byte[DataReply.HeaderBytes + DataLimits.MaxMapBytes];
         Send(body[..reply.Write(body)], default);
     }
@@ -132,19 +122,10 @@ internal sealed class ClientLink(PgShard shard, IConnection connection) : IConne
     /// <summary>Sends an answer with data; the buffer is retained until it is sent.</summary>
     public void Answer(in DataReply reply, PooledBuffer payload, int payloadBytes)
     {
-        if (IsClosed || TryHideSplit(in reply)) { return; }
+        if (IsClosed) { return; }
         Span<byte> body = stackalloc byte[DataReply.HeaderBytes + (DataLimits.MaxBlocks * (sizeof(uint) + 1))];
         PayloadPart part = new(payload, 0, payloadBytes);
         Send(body[..reply.Write(body)], MemoryMarshal.CreateReadOnlySpan(ref part, 1));
-    }
-
-    /// <summary>Replaces an answer that an older client would misunderstand.</summary>
-    private bool TryHideSplit(in DataReply reply)
-    {
-        if ((reply.Depth == 0 && reply.Status != DataStatus.WrongPg) || KnowsSplits) { return false; }
-        DataStatus status = reply.Depth == 0 ? DataStatus.Invalid : DataStatus.Again;
-        Answer(new DataReply { Tag = reply.Tag, Status = status, Pg = reply.Pg, Epoch = reply.Epoch });
-        return true;
     }
 
     /// <summary>Refuses a request that the client has no right to. If the client has a newer map, its right may be as

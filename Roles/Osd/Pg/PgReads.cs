@@ -41,9 +41,7 @@ internal sealed partial class PgReads(PgReplica replica, PgShard shard)
     }
 
     private bool IsReadable(bool byAnyReplica) =>
-        _pg.Group is { IsLeader: true }
-            || (byAnyReplica && !_shard.Host.IsShunned && _pg.Group is not null
-                && _pg.Group.CanAll(HelloFeatures.ReplicaReads));
+        _pg.Group is { IsLeader: true } || (byAnyReplica && !_shard.Host.IsShunned && _pg.Group is not null);
 
     /// <summary>Asks the group whether this replica is current.</summary>
     private void Confirm(ReadOp op)

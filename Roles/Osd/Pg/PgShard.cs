@@ -148,9 +148,9 @@ internal abstract class PgShard
                 new DataReply { Tag = request.Tag, Status = DataStatus.NoSuchPg, Pg = request.Pg, Epoch = Map.Epoch });
             return;
         }
-        if (IsOutside(pg, in request) || (pg.Splits.Depth > 0 && !link.KnowsSplits))
+        if (IsOutside(pg, in request))
         {
-            if (request.Op is DataOp.OpenSession && link.KnowsSplits && Sabotage.Is(SabotageKind.ForeignOpenAgreed))
+            if (request.Op is DataOp.OpenSession && Sabotage.Is(SabotageKind.ForeignOpenAgreed))
             {
                 link.Answer(new DataReply { Tag = request.Tag, Pg = request.Pg, Epoch = Map.Epoch });
             }

@@ -73,9 +73,8 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
 
     /// <summary>Leader: lets a new request in, and puts its stamp into the header.</summary>
     /// <returns>False if the client has to ask again.</returns>
-    public bool TryAccept(ClientLink link, in DataRequest request, ref PgOpHeader header)
+    public bool TryAccept(in DataRequest request, ref PgOpHeader header)
     {
-        if (request.Op == DataOp.OpenSession) { return link.SendsStamps || KnowsOwner(in request); }
         if (request.Op == DataOp.Fill && Sabotage.Is(SabotageKind.FillStamped)) { header.Stamp = request.Stamp; }
         if (!request.IsMutation || request.Op == DataOp.Cancel) { return true; }
         if (shard.Gates.Holds(pg, request.Image)) { return false; }
@@ -87,14 +86,6 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
         return true;
     }
 
-    /// <summary>True if the map has every snapshot from before this ownership. The entry that opens the session then
-    /// stamps the changes of a client that sends no stamps. The first snapshot waits until all shards write
-    /// once.</summary>
-    private bool KnowsOwner(in DataRequest request) => request.Epoch <= shard.Map.Epoch
-        || (!shard.Objects.WritesOnce && shard.Map.Cluster?.Has(ClusterFlag.Snapshots) is not true)
-        || (shard.Map.TryGetImage(request.Image, out ImageInfo? image)
-            && image.OwnerGeneration >= request.OwnerGeneration);
-
     /// <summary>Checks a new stamp against the map. One that is too high would keep all changes out of later
     /// snapshots. Without monitors the client is believed, since its I/O must go on.</summary>
     private bool TryBelieve(in DataRequest request, ref PgOpHeader header)
@@ -105,8 +96,7 @@ internal sealed class PgStamps(PgReplica pg, PgShard shard)
             return true;
         }
         header.Stamp = request.Stamp;
-        return !shard.HasMonitors(shard.Reactor.NowNanos) && request.Stamp <= request.Epoch.Value
-            && !pg.Group!.HasOlderMember(HelloFeatures.Snapshots);
+        return !shard.HasMonitors(shard.Reactor.NowNanos) && request.Stamp <= request.Epoch.Value;
     }
 
     /// <summary>Leader: sets the stamp of an entry, right before it is proposed.</summary>

@@ -210,8 +210,7 @@ internal sealed partial class PgWrites
             Reached.Mark("osd: repeated comparison differs as before");
             return DataStatus.Differs;
         }
-        // An older replica could not answer a repetition if it became the leader.
-        return _pg.Group!.HasOlderMember(HelloFeatures.CompareAndWrite) ? DataStatus.NotSupported : null;
+        return null;
     }
 
     private static bool IsAsExpected(WriteOp op)

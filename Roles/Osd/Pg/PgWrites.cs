@@ -110,7 +110,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             _pg.Answer(link, request.Tag, session, header.ImageId);
             return;
         }
-        if (!_pg.Stamps.TryAccept(link, in request, ref header))
+        if (!_pg.Stamps.TryAccept(in request, ref header))
         {
             _pg.Answer(link, request.Tag, DataStatus.Again, header.ImageId);
             return;

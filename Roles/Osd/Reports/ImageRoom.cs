@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Storage.Objects;
@@ -57,7 +58,7 @@ internal sealed class ImageRoom(ObjectStore store)
     public ImageUsageResult Count(IEnumerable<PgId> led, IEnumerable<ulong> images)
     {
         HashSet<ulong> wanted = [.. images.Take(ClusterLimits.MaxImagesAsked)];
-        ImageUsageResult result = new() { HasSums = true };
+        ImageUsageResult result = new() { HasSums = Previous.Knows };
         SortedDictionary<ulong, long> kept = [];
         ImageSums sums = new();
         foreach (PgId pg in led)

@@ -192,9 +192,7 @@ internal sealed class CopyWatch : ILinkGate
         if (!_peers.TryGetValue(peer, out Peer? state)) { _peers.Add(peer, state = new Peer(link)); }
         (state.Word, state.Verdict, state.Judged) = (null, WordVerdict.None, WordVerdict.None);
         state.IsConfirmed = false;
-        // An older version remembers no position, and so objects to no start.
-        if ((link.Features & Host.Options.Features & HelloFeatures.Positions) is null or 0) { Open(state); }
-        else { Send(state); }
+        Send(state);
     }
 
     public bool OnPosition(PeerShard peer, ReadOnlySpan<byte> body)
@@ -226,9 +224,8 @@ internal sealed class CopyWatch : ILinkGate
         foreach (Peer peer in _peers.Values) { Tell(peer); }
     }
 
-    /// <summary>True if this shard has a word on the peer, and the peer is not known to run an older version.</summary>
-    private bool MustHear(PeerLink link) =>
-        (link.Features & HelloFeatures.Positions) is not 0 && !_remembered.Of(link.End).IsNone;
+    /// <summary>True if this shard has a word on the peer.</summary>
+    private bool MustHear(PeerLink link) => !_remembered.Of(link.End).IsNone;
 
     private void CheckWitnesses()
     {

@@ -46,11 +46,7 @@ internal sealed record OsdOptions
     /// <summary>Class that the disk seems to have. It counts unless the OSD has one.</summary>
     public string DeviceClass { get; init; } = "";
 
-    /// <summary>Features that the OSD announces to other OSDs, and uses itself. With only some of them, it acts like
-    /// an older version.</summary>
-    public HelloFeatures Features { get; init; } = AnnouncedFeatures.OfOsd;
-
-    /// <summary>Source of the OSD's key. Null = the OSD knows no keys, like an older version.</summary>
+    /// <summary>Source of the OSD's key. Null = the OSD knows no keys.</summary>
     public ISecretSource? Secrets { get; init; }
 
     /// <summary>True to believe monitors with other keys than in the last map, until they have sent a newer

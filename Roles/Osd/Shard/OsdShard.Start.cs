@@ -102,7 +102,6 @@ internal sealed partial class OsdShard
         Outliers = new OutlierWatch(this, meter, Log)
         {
             FloorNanos = _options.OutlierNanos,
-            TellsPeers = (_options.Features & HelloFeatures.HalfFailures) != 0,
             OnLooked = now =>
             {
                 _forwarder.Look(now);
@@ -191,8 +190,6 @@ internal sealed partial class OsdShard
     {
         Self = Self,
         Instance = Identity.Device,
-        Features = _options.Features,
-        MemberFeatures = HelloFeatures.MemberChanges | HelloFeatures.Rewrites, // the log may hold such entries
         Role = PeerRole.Osd,
         Cluster = Identity.Cluster,
         Shard = (ushort)Index,

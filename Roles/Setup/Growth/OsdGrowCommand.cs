@@ -139,9 +139,7 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
         {
             throw new OperatorException(ExitCode.NoConnection, $"{_name} does not answer: {reply.Text}");
         }
-        if (reply.Status is not ControlStatus.StatusInvalid) { ClusterSession.Require(reply, $"osd grow: {_name}"); }
-        return reply.OsdGrowResult ?? throw new OperatorException(ExitCode.Permission,
-            $"osd grow: {_name} is older than this command ({ThisAssembly.Version}): upgrade it first")
-        { Reason = ErrorCode.UpgradeNeeded };
+        ClusterSession.Require(reply, $"osd grow: {_name}");
+        return reply.OsdGrowResult;
     }
 }

@@ -215,10 +215,8 @@ internal sealed class OsdRemake(
         OsdRemakeRequest step = request.Clone();
         (step.Successor.CheckOnly, step.Commit) = (checks, commits);
         ControlReply reply = await ClusterCalls.TryAsync(session, new ControlRequest { OsdRemake = step });
-        if (!UnknownRequest.Is(reply)) { ClusterSession.Require(reply, cluster.Doing); }
-        return reply.OsdRemakeResult ?? throw new OperatorException(ExitCode.Permission,
-            $"{cluster.Doing}: the monitors are older than this command ({ThisAssembly.Version}): upgrade them first")
-        { Reason = ErrorCode.UpgradeNeeded };
+        ClusterSession.Require(reply, cluster.Doing);
+        return reply.OsdRemakeResult;
     }
 
     private OperatorException NotHere(OsdInfo osd) => new(ExitCode.WrongState,

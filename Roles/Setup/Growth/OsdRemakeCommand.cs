@@ -38,8 +38,6 @@ internal static class OsdRemakeCommand
         Description = "Destroy the OSD's copies if they cannot move. Its PGs lack one until the new OSD is filled.",
     };
 
-    private static readonly Option<bool> DropOption = ShardOptions.DropOldClients();
-
     private static readonly Option<string?> DeviceOption = new("--device", "-d")
     {
         Description = "The OSD's device, if it has another name than 'osd ls' shows.",
@@ -61,7 +59,7 @@ internal static class OsdRemakeCommand
             "fastblock osd remake 3 --shards 4 --core-mask 0xf0",
             "fastblock osd remake 3 --shards 4 --allow-less-safety");
         remake.Arguments.Add(IdArgument);
-        foreach (Option option in (Option[])[ShardsOption, MaskOption, LessSafetyOption, DropOption, DeviceOption,
+        foreach (Option option in (Option[])[ShardsOption, MaskOption, LessSafetyOption, DeviceOption,
             CheckOption, ThisHost.RootOption, DeviceFile.NoIommuOption])
         {
             remake.Options.Add(option);
@@ -138,7 +136,6 @@ internal static class OsdRemakeCommand
         {
             DeviceUuid = UuidBytes.ToBytes(Guid.NewGuid()),
             Shards = (uint)shards,
-            DropOldClients = parsed.GetValue(DropOption),
         },
     };
 

@@ -68,7 +68,7 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
                 if (session.Mon.Refusal.Length > 0 && session.Reactor.NowNanos > enough) { return ExitCode.Ok; }
                 await session.Reactor.Delay(Units.NanosPerMilli);
             }
-            reply = await CallsOf(session).TryAsync(request);
+            reply = await session.Calls.TryAsync(request);
             return ExitCode.Ok;
         });
         isDoubtful = reply is null;
@@ -81,7 +81,7 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
         ControlReply reply = new();
         _ = ClusterSession.Run(Config(), json: false, Timeout, async session =>
         {
-            reply = await CallsOf(session).AskAsync(request, Doing);
+            reply = await session.Calls.AskAsync(request, Doing);
             return ExitCode.Ok;
         });
         return reply;
@@ -136,7 +136,7 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
     /// </summary>
     public static async ReactorTask<ControlReply> TryAsync(ClusterSession session, ControlRequest request)
     {
-        ControlReply reply = await CallsOf(session).Within(LookNanos).TryAsync(request);
+        ControlReply reply = await session.Calls.Within(LookNanos).TryAsync(request);
         return reply.Status is not (ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection) ? reply
             : throw new OperatorException(ExitCode.NoConnection, reply.Text);
     }
@@ -152,8 +152,6 @@ internal sealed record ClusterCalls(Func<FastblockConfig> Config, string Doing, 
         return await session.Mon.WaitForEpochAsync(new Epoch(reply.Revision), LookNanos) ? session.Mon.Map
             : throw new OperatorException(ExitCode.NoConnection, "the monitors have not sent the cluster map");
     }
-
-    private static MonCalls CallsOf(ClusterSession session) => session.Calls with { Asker = Asker.Hosts };
 
     private static async ReactorTask<string?> LookAsync(ClusterSession session,
         Func<ClusterSession, ReactorTask<string?>> whyNot)

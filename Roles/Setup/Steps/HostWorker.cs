@@ -37,7 +37,7 @@ internal sealed class HostWorker(ThisHost host)
     }
 
     /// <summary>Starts the worker at the end of init or join, or withdraws the offer.</summary>
-    /// <param name="isKnown">True if the cluster has the offered key. Older monitors take none.</param>
+    /// <param name="isKnown">True if the cluster has the offered key.</param>
     /// <param name="isWanted">True if the host has a monitor and disks.</param>
     public void Settle(bool isKnown, bool isWanted)
     {
@@ -103,11 +103,6 @@ internal sealed class HostWorker(ThisHost host)
         SigningKey pair = SigningKey.Create(KernelSecrets.Instance);
         AuthAddRequest add = new() { Name = Name, PublicKey = KeyBytes.Of(pair.Public), May = (ulong)AuthRight.Work };
         ControlReply reply = admin.TryKey(new ControlRequest { AuthAdd = add }, out bool isRefused);
-        if (reply.Status is ControlStatus.StatusInvalid)
-        {
-            throw new OperatorException(ExitCode.WrongState,
-                "worker enable: the monitors are too old for workers: upgrade them first");
-        }
         if (isRefused) { reply.Text = "the monitors do not know the administrator's key"; }
         ClusterSession.Require(reply, "worker enable");
         Write(HostKey, pair);

@@ -102,6 +102,11 @@ internal sealed record ClusterInfo
     public string? WhyNotLevel(uint level, string server) => level >= Level ? null
         : $"the cluster has been upgraded, and {server} runs an older release: upgrade fastblock there";
 
+    /// <summary>The same for a request that brings the feature bits, too: it may have passed an older monitor.
+    /// </summary>
+    public string? WhyNotRelease(uint level, ulong features, string server) =>
+        Levels.WhyNot(level, features, server) ?? WhyNotLevel(level, server);
+
     public byte[] ToBytes()
     {
         ClusterRecord record = new()

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
@@ -47,17 +48,6 @@ internal sealed record ImageInfo
 
     /// <summary>How clients encrypt the image; null = they store what they write.</summary>
     public ImageCipherInfo? Encryption { get; init; }
-
-    /// <summary>Features without which a client would misuse the image. Monitors hide the image from other clients,
-    /// and do not let them own it.</summary>
-    public HelloFeatures ClientsNeed => (Encryption is null ? HelloFeatures.None : HelloFeatures.EncryptedImages)
-        | (Unfinished is null && Trash is null && !IsRetired && !WasCloned && Writers.Most == 1 ? HelloFeatures.None
-            : HelloFeatures.Snapshots)
-        | (IsStandby ? HelloFeatures.Sites : HelloFeatures.None)
-        | (ReadsBands && !Sabotage.Is(SabotageKind.BandShownToOld) ? HelloFeatures.Bands : HelloFeatures.None);
-
-    private bool ReadsBands => !Band.Of(Id).IsWide || (!Sabotage.Is(SabotageKind.AncestorsBandIgnored)
-        && Array.Exists(Ancestors, static one => !Band.Of(new ImageId(one.Image)).IsWide));
 
     /// <summary>The image's own limits; see <see cref="IoLimits.Of"/>.</summary>
     public IoLimits Limits { get; init; } = IoLimits.None;
@@ -135,10 +125,6 @@ internal sealed record ImageInfo
     /// <summary>Name of the key that the newest owner came with; empty = none.</summary>
     public string OwnerClient { get; init; } = "";
 
-    /// <summary>Features that the newest owner has announced, except <see cref="HelloFeatures.EncryptedImages"/>. A
-    /// setting that an owner must obey can be made while that has its bit.</summary>
-    public HelloFeatures OwnerFeatures { get; init; }
-
     public long AcquiredMillis { get; init; }
 
     /// <summary>End of a fence, by the wall clock. Until then <see cref="BannedHost"/> or <see cref="BannedInstance"/>
@@ -206,7 +192,6 @@ internal sealed record ImageInfo
             OwnerProcess = record.OwnerProcess,
             OwnerHost = record.OwnerHost,
             OwnerClient = record.OwnerClient,
-            OwnerFeatures = record.OwnerFeaturesOf == record.OwnerGeneration ? (HelloFeatures)record.OwnerFeatures : 0,
             AcquiredMillis = record.AcquiredMs,
             BannedUntilMillis = record.BannedUntilMs,
             BannedHost = record.BannedHost,
@@ -343,8 +328,8 @@ internal sealed record ImageInfo
         OwnerProcess = OwnerProcess,
         OwnerHost = OwnerHost,
         OwnerClient = OwnerClient,
-        OwnerFeatures = (ulong)OwnerFeatures,
-        OwnerFeaturesOf = OwnerFeatures == 0 ? 0 : OwnerGeneration,
+        OwnerFeatures = Owned ? Previous.ClientFeatures : 0,
+        OwnerFeaturesOf = Owned ? OwnerGeneration : 0,
         AcquiredMs = AcquiredMillis,
         BannedUntilMs = BannedUntilMillis,
         BannedHost = BannedHost,

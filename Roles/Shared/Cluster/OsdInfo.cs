@@ -89,9 +89,6 @@ internal sealed record OsdInfo
     /// <summary>True if the device was found to be an old copy, until the operator clears the mark.</summary>
     public bool IsRestored { get; init; }
 
-    /// <summary>True if the OSD knew snapshots in its last run, and had the format for them.</summary>
-    public bool KeepsSnapshots { get; init; }
-
     /// <summary>Key by which the OSD proves who it is; none = it has none yet.</summary>
     public PublicKey Key { get; init; }
 
@@ -148,7 +145,6 @@ internal sealed record OsdInfo
             Unreachable = record.Unreachable,
             RestoredLine = record.RestoredLine,
             IsRestored = record.Restored,
-            KeepsSnapshots = record.Boots > 0 && record.SnapshotsBoot == record.Boots,
             Key = PublicKey.TryRead(record.PublicKey.Span, out PublicKey key) ? key : default,
             Changed = changed,
         };
@@ -183,7 +179,6 @@ internal sealed record OsdInfo
         Unreachable = Unreachable,
         RestoredLine = RestoredLine,
         Restored = IsRestored,
-        SnapshotsBoot = KeepsSnapshots ? Boots : 0,
         PublicKey = KeyBytes.Of(Key),
     }.ToByteArray();
 

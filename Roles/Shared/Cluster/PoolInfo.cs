@@ -1,6 +1,7 @@
 using System;
 using System.Numerics;
 using Fastblock.Native.Base;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Google.Protobuf;
@@ -31,20 +32,13 @@ internal sealed record PoolInfo
     /// <summary>Number of PGs when the pool was made. Whoever raises <see cref="PgCount"/> keeps this.</summary>
     public int FirstPgCount { get => _firstPgCount == 0 ? PgCount : _firstPgCount; init => _firstPgCount = value; }
 
-    /// <summary>PGs split until there are this many; 0 = an older version has made the pool.</summary>
+    /// <summary>PGs split until there are this many; 0 = a release before 0.3.0 has made the pool.</summary>
     public int WantedPgCount { get; init; }
 
     public bool IsSplitting => WantedPgCount > PgCount;
 
     /// <summary>True if the monitors raise <see cref="WantedPgCount"/> themselves.</summary>
     public bool HasAutoPgs { get; init; }
-
-    /// <summary>True if clients without splits may depend on the pool. Only a command then sets
-    /// <see cref="NeedsSplits"/>.</summary>
-    public bool IsHeld { get; init; } = true;
-
-    /// <summary>True if only clients that know splits and own shards can use the pool.</summary>
-    public bool NeedsSplits { get; init; }
 
     /// <summary>True if new images get a <see cref="Band"/>, unless their creator decides otherwise.</summary>
     public bool HasBands { get; init; }
@@ -117,9 +111,7 @@ internal sealed record PoolInfo
             PgCount = (int)record.PgCount,
             FirstPgCount = (int)record.FirstPgCount,
             WantedPgCount = (int)Math.Min(record.WantedPgCount, ClusterLimits.MaxPgsPerPool),
-            HasAutoPgs = record.AutoPgs,
-            IsHeld = !record.Unheld,
-            NeedsSplits = record.NeedsSplits,
+            HasAutoPgs = record.AutoPgs && record.Unheld, // a pool that was held for old clients must not split unasked
             HasBands = record.Bands,
             ObjectBytes = (int)record.ObjectBytes,
             FailureDomain = (FailureDomain)record.FailureDomain,
@@ -165,8 +157,8 @@ internal sealed record PoolInfo
         FirstPgCount = (uint)_firstPgCount,
         WantedPgCount = (uint)WantedPgCount,
         AutoPgs = HasAutoPgs,
-        Unheld = !IsHeld,
-        NeedsSplits = NeedsSplits,
+        Unheld = true,
+        NeedsSplits = Previous.Knows,
         Bands = HasBands,
         ObjectBytes = (uint)ObjectBytes,
         FailureDomain = (FailureDomainKind)FailureDomain,

@@ -5,9 +5,6 @@ namespace Fastblock.Roles.Shared.CommandLine;
 /// <summary>Reads and compares versions of fastblock, as "0.2.0" or "0.3.0-rc1".</summary>
 internal static class ProductVersion
 {
-    /// <summary>Version of all servers that report none.</summary>
-    public const string Unreported = "0.1.0";
-
     /// <summary>Longest version that the monitors keep.</summary>
     public const int MaxChars = 64;
 

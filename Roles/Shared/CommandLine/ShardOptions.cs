@@ -7,11 +7,6 @@ namespace Fastblock.Roles.Shared.CommandLine;
 /// <summary>Options and advice of the commands that let OSDs differ in their number of shards.</summary>
 internal static class ShardOptions
 {
-    public static Option<bool> DropOldClients() => new("--drop-old-clients")
-    {
-        Description = "Agree that clients before 0.3.0 lose all pools, as they do once OSDs differ in their shards.",
-    };
-
     /// <summary>Returns the value of --shards, unless it is out of range.</summary>
     public static int? Check(int? shards) => shards is not (< 1 or > ClusterLimits.MaxShards) ? shards
         : throw new OperatorException(ExitCode.Usage, $"--shards: must be 1 to {ClusterLimits.MaxShards}");

@@ -39,15 +39,10 @@ internal static class VolumeAddition
         },
     };
 
-    /// <summary>Words the refusals of older monitors. They take the bits of a request for a wrong number, and
-    /// overlook the wish to share. They also reuse numbers, which gateways do not serve.</summary>
+    /// <summary>Makes a refusal of the answer of a monitor of 0.4.0 that has reused a number. Gateways do not serve
+    /// such a volume.</summary>
     public static ControlReply Explain(ControlRequest request, ControlReply reply) => request.NamespaceAdd switch
     {
-        { Nsid: >= NamespaceInfo.ReadOnlyAsked and uint asked }
-            when reply.Text.StartsWith("the numbers of volumes", StringComparison.Ordinal) =>
-            Unknown((asked & NamespaceInfo.ReadOnlyAsked) != 0 ? "read-only volumes" : "blocks of 4096 bytes"),
-        { Shared: true } add when reply.Text.StartsWith($"{add.Pool}/{add.Image} is volume ", StringComparison.Ordinal)
-            => Unknown("images in several subsystems"),
         not null when reply.SubsystemResult is { Reused: true } added => new ControlReply
         {
             Status = ControlStatus.StatusWrongState,
@@ -56,12 +51,5 @@ internal static class VolumeAddition
                 + "it out, and add it with an unused number or to another subsystem",
         },
         _ => reply,
-    };
-
-    private static ControlReply Unknown(string feature) => new()
-    {
-        Status = ControlStatus.StatusWrongState,
-        Code = ErrorCode.UpgradeNeeded,
-        Text = $"the monitors do not know {feature}: upgrade them first",
     };
 }

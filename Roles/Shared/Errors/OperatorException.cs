@@ -19,7 +19,7 @@ internal class OperatorException(ExitCode code, string text) : Exception(text)
     public static OperatorException FromReply(ControlReply reply, string doing) =>
         new(ErrorCodes.ExitOf(reply.Status),
             $"{doing}: {(reply.Text.Length > 0 ? reply.Text : reply.Status.ToString())}")
-        { Reason = UnknownRequest.Is(reply) ? ErrorCode.UpgradeNeeded : reply.Code };
+        { Reason = reply.Code };
 
     /// <summary>Returns the exception for an operation that a kernel, device or server
     /// refused with <paramref name="errno"/>.</summary>

@@ -7,13 +7,10 @@ namespace Fastblock.Roles.Shared.Management;
 /// <param name="Cluster">Uuid of its cluster; empty until the service has reached that.</param>
 internal sealed record DeviceMapHost(string Host, string Cluster, int MaxDevices, bool LacksMultipath)
 {
-    /// <summary>The usual limit of version 0.3.0, which does not report one.</summary>
-    private const int OldMaxDevices = 128;
-
     public static DeviceMapHost Read(JsonElement answer) => new(
         answer.GetProperty("host").GetString() ?? "",
         answer.GetProperty("cluster").GetString() ?? "",
-        answer.TryGetProperty("max_devices", out JsonElement most) ? most.GetInt32() : OldMaxDevices,
+        answer.GetProperty("max_devices").GetInt32(),
         answer.TryGetProperty("lacks_multipath", out JsonElement lacks) && lacks.GetBoolean());
 
     public void WriteTo(Utf8JsonWriter json)

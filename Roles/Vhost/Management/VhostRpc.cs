@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Text.Json;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;
@@ -289,7 +290,8 @@ internal sealed class VhostRpc : IRpcMethods
         }
         _ = await _server.Session.Calls.Within(timeoutNanos ?? MonitorNanos).AskAsync(new ControlRequest
         {
-            ImageCreate = new() { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value, KnowsBands = true },
+            ImageCreate =
+                new() { Pool = spec.Pool, Name = spec.Image, SizeBytes = size.Value, KnowsBands = Previous.Knows },
         }, $"image '{spec}' was not made");
         _ = await _server.Session.MapOfAsync(spec, timeoutNanos ?? MonitorNanos);
     }

@@ -140,7 +140,7 @@ internal sealed class VhostServer(ClusterSession session, IReadOnlyList<VhostCor
             }
             image = image with { Image = info.Name };
             reply = await new ImageAdmin(session.Calls.Within(deadline - session.Reactor.NowNanos))
-                .ResizeKnownAsync(new(request) { Name = info.Name });
+                .ResizeAsync(new(request) { Name = info.Name });
         }
         _ = MonCalls.Accepted(reply, $"image '{image}' was not resized");
     }

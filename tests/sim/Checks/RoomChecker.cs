@@ -94,11 +94,8 @@ internal sealed class RoomChecker(IReadOnlyList<OsdNode> osds, TroubleWatch trou
         }
     }
 
-    /// <summary>An older OSD calls nobody spare, and is never spare itself.</summary>
     private bool MayBeNeeded(OsdNode osd, OsdShard shard, long now) =>
-        shard.Pgs.Any(pg => now - trouble.SpareSince(osd, pg.Id) < NeededNanos
-            || osds.Any(one => !one.Features.HasFlag(HelloFeatures.RoomLadder) && one.Id is { } id
-                && pg.Group!.Members.IsMember(new NodeId(id))));
+        shard.Pgs.Any(pg => now - trouble.SpareSince(osd, pg.Id) < NeededNanos);
 
     private static void RequirePromises(OsdShard shard)
     {

@@ -10,7 +10,7 @@ namespace Fastblock.Tests.Sim.Cluster;
 /// <summary>The connection of a client that only notes what it is answered. Data stays in its queue
 /// until the test takes it out.</summary>
 /// <param name="identity">What the client has proved.</param>
-internal sealed class AnswerRecorder(PeerIdentity? identity = null, HelloFeatures features = HelloFeatures.Splits)
+internal sealed class AnswerRecorder(PeerIdentity? identity = null, HelloFeatures features = default)
     : IConnection
 {
     private readonly Hello _peer = new() { Role = PeerRole.Client, Identity = identity, Features = features };

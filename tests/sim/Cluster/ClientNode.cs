@@ -72,8 +72,6 @@ internal sealed class ClientNode : ISimNode
     /// <summary>It works on two cores: a second client joins the first.</summary>
     private bool IsOnTwoCores { get; }
 
-    private HelloFeatures Features => _scenario.ClientFeatures;
-
     private long _ended;
 
     /// <summary>Has ended its work: nothing under way, image closed.</summary>
@@ -150,7 +148,7 @@ internal sealed class ClientNode : ISimNode
         MonClientOptions options = _scenario.ClientOptions();
         var mon = new MonClient(seat.Reactor, seat.Transport, options, _scenario.World.Prng.Fork());
         _scenario.MaybeNarrow(mon);
-        var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance) { OwnFeatures = Features };
+        var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance);
         mon.Start();
         _shared = (options, mon, new OsdLinks(seat.Reactor, seat.Transport, authority,
             Options(options) with { MaxRequestsOfCore = MaxRequestsOfCore }));
@@ -196,7 +194,7 @@ internal sealed class ClientNode : ISimNode
             MonClientOptions options = _scenario.ClientOptions();
             var mon = new MonClient(seat.Reactor, seat.Transport, options, prng.Fork());
             _scenario.MaybeNarrow(mon);
-            var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance) { OwnFeatures = Features };
+            var authority = new MonImageAuthority(seat.Reactor, mon, options.Instance);
             mon.Start();
             var client = new ImageClient(seat.Reactor, seat.Transport, authority, Options(options), prng.Fork());
             ImageOpenResult joined = await client.JoinAsync(open, 30 * Units.NanosPerSecond);

@@ -48,7 +48,6 @@ public sealed class CopiedDevicesTests
 
         public override void Run()
         {
-            foreach (OsdNode osd in Osds) { osd.Features &= ~HelloFeatures.Positions; }
             Build();
             ClientNode client = new(this, 0, Images[0], isReader: false);
             client.Start();

@@ -119,7 +119,6 @@ internal sealed class MonitorKeeper(ClusterScenario scenario)
             Level = Levels.Own,
             StoreUuid = UuidBytes.ToBytes(store),
             Address = mon.Address.ToString(),
-            Features = (ulong)AnnouncedFeatures.OfMon,
         },
     };
 

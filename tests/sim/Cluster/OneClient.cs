@@ -28,7 +28,7 @@ internal sealed class OneClient
     private ClientLink _link;
 
     /// <summary>Starts the shard, and opens the image.</summary>
-    public OneClient(OneShard world, HelloFeatures features = HelloFeatures.Splits)
+    public OneClient(OneShard world, HelloFeatures features = default)
     {
         _answers = new(features: features);
         world.Start();

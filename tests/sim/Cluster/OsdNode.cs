@@ -98,9 +98,6 @@ internal sealed class OsdNode : ISimNode
     /// the peers can tell that the device has forgotten something.</summary>
     public bool MayHaveLostTail { get; set; }
 
-    /// <summary>What it understands, from its next start on.</summary>
-    public HelloFeatures Features { get; set; } = AnnouncedFeatures.OfOsd;
-
     /// <summary>Value of osd.write_once from its next start on; null = the seed decides.</summary>
     public WriteOnceMode? WriteOnce { get; set; }
 
@@ -277,7 +274,6 @@ internal sealed class OsdNode : ISimNode
             ScrubIntervalNanos = _scenario.ScrubIntervalNanos,
             ScrubBytesPerSecond = _scenario.ScrubBytesPerSecond,
             Grows = _disk.SizeBytes > DiskBytes,
-            Features = Features,
             Secrets = _scenario.SecretsOf(Host),
             MoveObjects = _scenario.Draw.MoveObjects,
             EarlyBlocksMax = _scenario.Draw.EarlyBlocksMax,
@@ -364,7 +360,6 @@ internal sealed class OsdNode : ISimNode
                     Host = Host.Name,
                     SizeBytes = DiskBytes,
                     Shards = (uint)Shards,
-                    DropOldClients = Shards != _scenario.Draw.Shards,
                 },
             }, 10 * Units.NanosPerSecond);
             if (reply.Status == ControlStatus.StatusOk) { _id = reply.OsdNewResult.Id; }

@@ -28,7 +28,7 @@ public sealed class OutdatedReaderTests
     public void A_reader_with_an_old_map_is_judged_by_the_map_of_the_OSD(bool isEmptied, bool isGateway)
     {
         using OneShard world = new(1);
-        OneClient client = new(world, HelloFeatures.Splits | (isGateway ? 0 : HelloFeatures.NoGateway));
+        OneClient client = new(world, isGateway ? default : HelloFeatures.NoGateway);
         Assert.Equal(DataStatus.Ok, Read(generation: 0, epoch: 8));
         world.Do(shard => OneClient.PutImage(shard,
             OneClient.Image with { IsEmptied = isEmptied, WithdrawnAt = isEmptied ? 0UL : 9 }, epoch: 9));
@@ -95,7 +95,7 @@ public sealed class OutdatedReaderTests
     public void The_reader_of_a_deleted_claim_gets_no_zeros_also_after_a_restart()
     {
         using OneShard world = new(1);
-        OneClient client = new(world, HelloFeatures.Splits | HelloFeatures.NoGateway);
+        OneClient client = new(world, HelloFeatures.NoGateway);
         PutLevel(world, Levels.Own);
         Assert.Equal(DataStatus.Ok, Withdraw(world, client, tag: 10, epoch: 9));
         Assert.Equal(DataStatus.Ok, Ask(world, client, 2, shard => client.DiscardObject(shard, sequence: 1)));

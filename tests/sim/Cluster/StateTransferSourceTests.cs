@@ -22,8 +22,7 @@ namespace Fastblock.Tests.Sim.Cluster;
 public sealed class StateTransferSourceTests
 {
     /// <summary>Another OSD. Wants everything, and notes what it gets.</summary>
-    private sealed class Follower(ITransport transport, HelloFeatures features)
-        : IHelloGate, IConnectionAcceptor, IConnectionHandler
+    private sealed class Follower(ITransport transport) : IHelloGate, IConnectionAcceptor, IConnectionHandler
     {
         /// <summary>What it says to the list of objects.</summary>
         public Errno Verdict { get; set; }
@@ -47,7 +46,7 @@ public sealed class StateTransferSourceTests
 
         public string? Check(in Hello peer, out Hello own, out ITransport target)
         {
-            own = new Hello { Role = PeerRole.Osd, NodeId = 1, Features = features };
+            own = new Hello { Role = PeerRole.Osd, NodeId = 1 };
             target = transport;
             return null;
         }
@@ -176,17 +175,6 @@ public sealed class StateTransferSourceTests
         Assert.Equal([sum, LostMarks.Crc, OneShard.LostCrc], follower.Crcs);
     }
 
-    /// <summary>It would refuse the part, and with it the state transfer.</summary>
-    [Fact]
-    public void An_older_follower_gets_no_block_that_does_not_match()
-    {
-        using OneShard world = new(27);
-        Follower follower = AddFollower(world, lacks: HelloFeatures.LostBlocks);
-        world.PutDamagedObject(new ObjectId(new ImageId(1), 0), version: 1);
-        Assert.Equal(Errno.BadMessage, TransferState(world));
-        Assert.Empty(follower.Blocks);
-    }
-
     /// <summary>Only what the leader's own log has no room for must not wait for clients the next time.</summary>
     [Fact]
     public void A_follower_without_room_makes_no_hand_over_urgent()
@@ -251,12 +239,12 @@ public sealed class StateTransferSourceTests
         Assert.Equal((0, 0, taken), (world.Shard.Recovery.Out, world.Shard.Recovery.Waiting, places.Taken));
     }
 
-    private static Follower AddFollower(OneShard world, HelloFeatures lacks = HelloFeatures.None)
+    private static Follower AddFollower(OneShard world)
     {
         world.Start();
         world.PutPool();
         SimSeat seat = world.Sim.AddHost("follower").Start().Seats[0];
-        Follower follower = new(seat.Transport, AnnouncedFeatures.OfOsd & ~lacks);
+        Follower follower = new(seat.Transport);
         seat.Transport.Acceptor = follower;
         Assert.Equal(Errno.None,
             seat.Transport.Listen(new NetAddress(System.Net.IPAddress.Any, 0), follower, out NetAddress address));

@@ -69,9 +69,6 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
     public OsdNode Leader { get; }
     public OsdNode[] Followers { get; }
 
-    /// <summary>What the client announces.</summary>
-    public HelloFeatures Features { get; set; } = HelloFeatures.Splits;
-
     /// <summary>True if the last check of a device has met an unfinished fork.</summary>
     public bool WasUnfinished { get; private set; }
 
@@ -121,7 +118,7 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
     public AnswerRecorder Send(OsdNode osd, uint pg, DataOp op, uint index, ulong sequence = 0,
         DataFlags flags = default, ulong generation = 1)
     {
-        AnswerRecorder answers = new(features: Features);
+        AnswerRecorder answers = new();
         if (op is DataOp.Write && sequence == 0) { sequence = ++_sequence; }
         osd.Host.Process!.Seats[0].Do(() =>
         {

@@ -39,10 +39,6 @@ public sealed class ForkTests
             bench.Answer(bench.Send(bench.Followers[0], 0, DataOp.Read, Given, flags: DataFlags.AnyReplica)));
         Assert.Equal(DataStatus.Ok, bench.Answer(bench.Send(bench.LeaderOf(1), 1, DataOp.Write, Given, Given + 1)));
         bench.RequireRest();
-
-        bench.Features = default;
-        Assert.Equal(DataStatus.Again, bench.Answer(bench.Send(bench.LeaderOf(0), 0, DataOp.OpenSession, 0)));
-        Assert.Equal(DataStatus.Again, bench.Answer(bench.Send(bench.LeaderOf(0), 0, DataOp.Read, Kept)));
     }
 
     [Fact]
@@ -100,7 +96,6 @@ public sealed class ForkTests
         {
             Image = 1,
             Instance = UuidBytes.ToBytes(bench.ClusterUuid),
-            MoreFeatures = (ulong)HelloFeatures.Splits,
         };
         _ = bench.Admin.Command("acquire", new ControlRequest { ImageAcquire = owner }); // else nothing is cut
         _ = bench.Admin.Command("release",

@@ -25,7 +25,6 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
     private readonly Prng _prng = scenario.World.Prng.Fork();
     private readonly RangeChecker _ranges = new(scenario.Osds);
     private readonly SortedDictionary<string, int> _wanted = [];
-    private readonly List<OsdNode> _older = [];
     private MonClient _mon = null!;
     private string _answer = "";
     private bool _isOver;
@@ -38,9 +37,6 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
     /// <summary>False if only the scenario may stop and start servers.</summary>
     public bool Strikes { get; init; } = true;
 
-    /// <summary>True from the first command on. Clients that know no splits are then given up.</summary>
-    public bool HasAsked { get; private set; }
-
     public bool IsDone => _isIdle && !_isStriking
         && _mon.Map.Pools.All(pool => pool.PgCount >= _wanted.GetValueOrDefault(pool.Name))
         && _mon.Map.Pools.Sum(pool => pool.PgCount) == _mon.Map.PgCount;
@@ -51,21 +47,12 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
     public override string ToString() => $"{string.Concat(_wanted)} {_answer}"
         + string.Concat(_mon.Map.Pgs.Select(pg => $" [{pg.Id} {pg.State} depth {pg.Depth}]"));
 
-    /// <summary>In one seed of four, an OSD begins with a version that knows no splits.</summary>
-    public void ChooseVersions()
-    {
-        if (!Strikes || _prng.Below(4) > 0 || scenario.Draw.HasOwnShards) { return; }
-        _older.Add(scenario.Osds[_prng.Below(scenario.Osds.Count)]);
-        _older[0].Features &= ~HelloFeatures.Splits;
-    }
-
     public void Begin()
     {
         SimSeat seat = _world.AddHost("splitter").Start().Seats[0];
         _mon = new MonClient(seat.Reactor, seat.Transport, scenario.ClientOptions(), _prng.Fork());
         _mon.AddListener(this);
         seat.Do(() => WorkAsync(seat).Start());
-        _world.Schedule(Millis(3000), Upgrade);
         Watch();
     }
 
@@ -77,10 +64,6 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
         foreach (PgId id in delta.Pgs)
         {
             if (!map.TryGetPg(id, out PgInfo? pg) || pg.State is not PgState.Forking) { continue; }
-            if (_older.Exists(osd => osd.Id is { } its && pg.Has(new OsdId(its))))
-            {
-                throw new SimFailure($"pg {id} forks on an OSD whose version knows no splits");
-            }
             scenario.Burst();
             if (!Strikes || _isStriking || _prng.Below(3) == 0) { continue; }
             _isStriking = true;
@@ -99,16 +82,11 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
             int most = int.Max(MostPgs, 2 * pool.FirstPgCount), had = _wanted.GetValueOrDefault(pool.Name);
             int count = int.Min(most, pool.PgCount << (1 + _prng.Below(2)));
             if (count <= had) { continue; }
-            HasAsked = true;
             ControlReply reply = await _mon.RequestAsync(
-                new ControlRequest { PoolSet = new() { Name = pool.Name, Pgs = (uint)count, Force = true } },
+                new ControlRequest { PoolSet = new() { Name = pool.Name, Pgs = (uint)count } },
                 3600 * Units.NanosPerSecond);
             scenario.Note(seat.Process.Host, _answer = $"{count} PGs for {pool.Name}: {reply.Status} {reply.Text}");
             if (reply.Status is ControlStatus.StatusOk) { _wanted[pool.Name] = count; }
-
-            // The version of an OSD whose device was swapped stays unknown, until the scenario's end removes it.
-            bool isOneGone = _mon.Map.Osds.Any(known => scenario.Osds.All(osd => osd.Id != known.Id.Value));
-            if (_isOver && isOneGone && reply.Code is ErrorCode.UpgradeNeeded) { break; }
         }
         _isIdle = true;
     }
@@ -145,18 +123,6 @@ internal sealed class PoolSplitter(ClusterScenario scenario) : IMapListener
                 osd.Host.Process!.Seats[shard.Index].Do(shard.SharedLog.CleanOnce);
             }
         }
-    }
-
-    private void Upgrade()
-    {
-        foreach (OsdNode osd in _older)
-        {
-            osd.Features = AnnouncedFeatures.OfOsd;
-            if (!osd.Host.IsRunning) { continue; }
-            osd.Host.Kill();
-            osd.Start();
-        }
-        _older.Clear();
     }
 
     private void Watch()

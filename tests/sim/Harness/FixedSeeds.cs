@@ -65,7 +65,6 @@ internal static class FixedSeeds
         ["switch"] = new Entry(8, world => new SwitchScenario(world)),
         ["places"] = new Entry(16, world => new PlacesScenario(world)),
         ["crashes"] = new Entry(2, world => new CrashCycleScenario(world)),
-        ["versions"] = new Entry(12, world => new VersionsScenario(world)),
         ["atomic"] = new Entry(10, world => new AtomicScenario(world)),
         ["three"] = new Entry(0, world => new ClusterScenario(world,
             draw => draw with { Mons = 1, Osds = 3, Replicas = 3, LongOperationsPerSecond = 22 })),

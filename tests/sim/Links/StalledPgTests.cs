@@ -14,7 +14,6 @@ public sealed class StalledPgTests
 {
     private const long Milli = Units.NanosPerMilli;
 
-    /// <summary>A follower comes back with an older version meanwhile, so the PG refuses new comparisons.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -23,21 +22,12 @@ public sealed class StalledPgTests
         using OnePg pg = new(1);
         byte expected = (byte)(matches ? 0 : 9);
         DataStatus outcome = matches ? DataStatus.Ok : DataStatus.Differs;
-        // It ends while its log is idle. A torn batch could make it return with a new term, and depose the leader.
-        OsdNode older = pg.Followers[0];
-        pg.World.RunFor(200 * Milli);
-        older.Host.CutPower();
         HangFollowers(pg, true);
         pg.Do(pg.Leader, shard => pg.Client.Compare(shard, sequence: 1, expected, written: 5));
         LookForStalls(pg, 200 * Milli);
         Assert.Equal(DataStatus.Again, pg.Client.Answers[2]);
         ulong entry = OnePg.GroupOn(pg.Leader).LastIndex.Value;
 
-        older.Features &= ~HelloFeatures.CompareAndWrite;
-        older.Disk.Faults.IsHung = false;
-        older.Start();
-        pg.Until("the leader knows it", () => OnePg.GroupOn(pg.Leader).HasOlderMember(HelloFeatures.CompareAndWrite));
-        HangFollowers(pg, true);
         DataStatus early = Repeat(tag: 10);
         Assert.True(early == DataStatus.Again, $"the answer is {early} while the entry may commit");
 

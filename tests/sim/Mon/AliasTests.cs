@@ -181,7 +181,6 @@ public sealed class AliasTests : IDisposable
             Instance = process,
             Host = host,
             Description = $"nvmf on {host.Split('.')[0]}, pid 7",
-            MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
         },
     };
 

@@ -124,7 +124,6 @@ internal sealed class MonNode
                 Level = Levels.Own,
                 StoreUuid = UuidBytes.ToBytes(store),
                 Address = Address.ToString(),
-                Features = (ulong)AnnouncedFeatures.OfMon,
             },
         }, seconds: 120);
         if (reply.Status is not ControlStatus.StatusOk)

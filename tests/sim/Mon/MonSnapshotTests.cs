@@ -61,21 +61,6 @@ public sealed class MonSnapshotTests
     }
 
     [Fact]
-    public void An_older_monitor_is_refused_after_the_first_snapshot()
-    {
-        using MonWorld world = Start(seed: 2, new MonOptions().TickNanos);
-        world.RequireConverged();
-        IHelloGate gate = world.Mons[0].Server!;
-        Hello older = new() { Role = PeerRole.Mon, NodeId = 1, Version = Hello.CurrentVersion };
-        Assert.Contains("the checksums of 0.4.0", gate.Check(in older, out _, out _), StringComparison.Ordinal);
-        older = older with { Features = HelloFeatures.BlockSums };
-        Assert.Null(gate.Check(in older, out _, out _));
-        _ = world.Ask(SnapFixture.Create("s", 1));
-        world.RequireConverged();
-        Assert.Contains("upgrade fastblock there", gate.Check(in older, out _, out _), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void The_job_of_a_plan_goes_on_under_another_leader()
     {
         using MonWorld world = Start(seed: 3, new MonOptions().TickNanos);
@@ -111,7 +96,7 @@ public sealed class MonSnapshotTests
         {
             _ = world.Ask(new() { ImageCreate = new() { Pool = "vol", Name = $"i{id}", SizeBytes = Units.MiB } });
             ImageAcquireRequest own =
-                new() { Image = id, Instance = Gates.Instance, MoreFeatures = (ulong)AnnouncedFeatures.OfClient };
+                new() { Image = id, Instance = Gates.Instance };
             Assert.Equal(ControlStatus.StatusOk, world.Ask(new() { ImageAcquire = own }).Status);
         }
         world.Client.AddListener(new Gates(world.Client));

@@ -127,9 +127,7 @@ internal sealed class MonWorld : IDisposable
         OsdNew = Unit.Mon.MonFixture.NewOsd(id, $"h{id}", Cluster),
     };
 
-    /// <summary>The boot of an OSD that a new cluster admits.</summary>
-    public static OsdBootRequest BootOf(uint id) =>
-        new(Unit.Mon.MonFixture.BootOf(id, cluster: Cluster)) { Features = (ulong)HelloFeatures.BlockSums };
+    public static OsdBootRequest BootOf(uint id) => Unit.Mon.MonFixture.BootOf(id, cluster: Cluster);
 
     /// <summary>The first OSD, made and up as far as the monitors know.</summary>
     public OsdInfo BootOsd()
@@ -148,8 +146,6 @@ internal sealed class MonWorld : IDisposable
             DeviceUuid = UuidBytes.ToBytes(Client.Map.Osds[0].Device),
             Boots = Client.Map.Osds[0].Boots,
             Full = true,
-            WritesOnce = true,
-            Features = (ulong)AnnouncedFeatures.OfOsd,
         },
     };
 

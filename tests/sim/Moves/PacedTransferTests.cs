@@ -37,7 +37,6 @@ public sealed class PacedTransferTests
     private sealed class NoPath : IStateTransferPath
     {
         public bool IsUrgent => false;
-        public bool TakesLost => false;
 
         public Errno TrySend(StateTransferPart part) => Errno.NotConnected;
 

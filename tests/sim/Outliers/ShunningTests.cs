@@ -180,18 +180,6 @@ public sealed class ShunningTests
         }
     });
 
-    [Fact]
-    public void A_shunned_OSD_gives_its_leaderships_to_a_version_that_keeps_them() => Run(trio =>
-    {
-        trio.Victim.Disk.Faults = new DiskFaults { ReadDelayNanos = 300 * Milli };
-        trio.StartClients();
-        Assert.True(trio.Sim.RunUntil(() => !LedBy(trio.Victim).Any(), 20 * Second));
-        trio.Sim.RunFor(Second);
-        ulong[] before = Terms(trio);
-        trio.Sim.RunFor(25 * Second);
-        Assert.Equal(before, Terms(trio));
-    }, isSecondOld: true);
-
     /// <summary>Each peer loses the victim in turn. The victim always has a majority, so no election helps.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.None), false)]
@@ -228,7 +216,7 @@ public sealed class ShunningTests
         Assert.Equal(givesWay, !LeadsForVictim());
 
         bool LeadsForVictim() => LedBy(trio.Osds[2]).Any(pg => pg.Info!.PreferredLeader.Value == trio.Victim.Id);
-    }, Enum.Parse<SabotageKind>(defect), isSecondOld: true);
+    }, Enum.Parse<SabotageKind>(defect));
 
     [Fact]
     public void Without_a_floor_a_slow_device_leads_and_a_hung_one_holds_up_no_request() => Run(trio =>
@@ -311,16 +299,14 @@ public sealed class ShunningTests
 
     private static IEnumerable<PgReplica> LedBy(OsdNode osd) => ShardOf(osd).Pgs.Where(pg => pg.Group!.IsLeader);
 
-    /// <param name="isSecondOld">True if the second OSD acts like version 0.2.</param>
-    private static void Run(Action<Trio> test, SabotageKind defect = SabotageKind.None, bool isSecondOld = false,
-        ulong seed = 1)
+    private static void Run(Action<Trio> test, SabotageKind defect = SabotageKind.None, ulong seed = 1)
     {
-        SimResult result = SimRunner.Run("shunning", seed, world => new Trio(world, test, isSecondOld),
+        SimResult result = SimRunner.Run("shunning", seed, world => new Trio(world, test),
             new SimOptions { Sabotage = defect });
         Assert.True(result.Failure is null, result.Report);
     }
 
-    private sealed class Trio(SimWorld world, Action<Trio> test, bool isSecondOld) : ClusterScenario(world, Shape)
+    private sealed class Trio(SimWorld world, Action<Trio> test) : ClusterScenario(world, Shape)
     {
         public SimWorld Sim => World;
         public OsdNode Victim => Osds[0];
@@ -335,7 +321,6 @@ public sealed class ShunningTests
 
         public override void Run()
         {
-            if (isSecondOld) { Osds[1].Features &= ~HelloFeatures.HalfFailures; }
             Build();
             World.RunFor(5 * Second);
             Assert.NotEmpty(LedBy(Victim));

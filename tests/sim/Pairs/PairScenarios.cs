@@ -40,13 +40,6 @@ internal static class PairScenarios
             17 => new FullScenario(world),
             _ => new LateMapScenario(world),
         };
-        scenario.ClientFeatures = (world.Seed / Kinds % 5, scenario.Splitter) switch
-        {
-            (1, null) => HelloFeatures.None, // 0.1.0
-            (2, null) => HelloFeatures.EncryptedImages,
-            (3, _) => HelloFeatures.EncryptedImages | HelloFeatures.Snapshots | HelloFeatures.Splits,
-            _ => AnnouncedFeatures.OfClient,
-        };
         new PairChecker(scenario).Watch();
         return scenario;
     }

@@ -50,7 +50,6 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
     public override long ScrubIntervalNanos => 0;
 
     private OsdNode Small => Osds[0];
-    private bool HasOlderOsd => World.Seed % 5 == 0;
 
     /// <summary>True if the others have room for what the smallest cannot hold.</summary>
     private bool IsOneSmall => Draw.SmallOsds == 1;
@@ -75,11 +74,6 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
     protected override void BeginWork()
     {
         base.BeginWork();
-        if (HasOlderOsd)
-        {
-            Small.Features &= ~HelloFeatures.RoomLadder;
-            Restart(Small);
-        }
         _guests = new ClientSeat(this, World.AddHost("guests").Start().Seats[0], ClientOptions());
         _template = Run("the template", Seat, async () =>
         {
@@ -91,7 +85,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         VolumePort database = Run("a database", _guests, () => MakeStoredAsync(_guests, AnyPool()));
         BeginGuest(still, _reads, async (first, count) => _ = await still.CheckLiveAsync(first, count));
         BeginGuest(database, _overwrites, async (first, count) =>
-            Require(await database.ChangeAsync(ImageOp.Write, first, count) == Errno.None || HasOlderOsd
+            Require(await database.ChangeAsync(ImageOp.Write, first, count) == Errno.None
                 || _lacksMajority, "an overwrite has failed while a majority has room"));
         Watch();
     }
@@ -105,7 +99,6 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         for (int i = 0; i < 3; i++)
         {
             Action step = steps[World.Prng.Below(steps.Length)];
-            if (step == ReturnToMovedData && HasOlderOsd) { continue; }
             _steps.Add(step.Method.Name);
             Note(Seat.Seat.Process.Host, step.Method.Name);
             _filler = Run("a filler", Seat, () => MakeOpenAsync(Seat, AnyPool(), FillerSectors, parent: null));
@@ -130,7 +123,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
     private void PauseSmallOne()
     {
         Fill(until: () => OnePg.ShardOf(Small).Space.FreeBytes < Draw.LeastReserveBytes * 2);
-        _isSmallSpare = !HasOlderOsd;
+        _isSmallSpare = true;
         long pause = World.Prng.Between(3 * Second, 6 * Second);
         Small.Host.Process!.Pause(pause);
         long end = World.Now + pause;
@@ -150,7 +143,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         {
             int first = World.Prng.Below(2) * World.Prng.Below(64);
             Errno status = Run("a trim", Seat, () => port.ChangeAsync(ImageOp.Discard, first, Sectors - first));
-            Require(status == Errno.None || HasOlderOsd, $"the trim of {port.Volume.Name} ends with {status}{Rooms()}");
+            Require(status == Errno.None, $"the trim of {port.Volume.Name} ends with {status}{Rooms()}");
             _ = Run("a read", Seat, () => port.CheckLiveAsync(0, VolumePort.MaxSectors));
         }
         Do("the snapshot is read", () => Operator.AuditAsync(snapshot));
@@ -192,13 +185,13 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
         Close(_filler);
         _filler = null;
         Small.Start();
-        _isSmallSpare = !HasOlderOsd;
+        _isSmallSpare = true;
         World.RunFor(World.Prng.Between(3 * Second, 15 * Second));
         OsdNode dead = Osds[1 + World.Prng.Below(2)];
         // If the dying OSD leads, the other one has this write, and does not know that it is committed.
         _ = Run("an overwrite", Seat, () => last.ChangeAsync(ImageOp.Write, 0, Sectors / 4));
         (_isSmallSpare, _lacksMajority) = (false, true);
-        _reads.IsBounded = !HasOlderOsd;
+        _reads.IsBounded = true;
         dead.Host.CutPower();
         Operator.Start(async () => _ = await last.CheckLiveAsync(0, Sectors / 4));
         bool isAudited = false;
@@ -208,7 +201,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
             isAudited = true;
         });
         World.RunFor(World.Prng.Between(8 * Second, 20 * Second));
-        Require(isAudited || HasOlderOsd, "the first read of a closed image's snapshot waits for a commit");
+        Require(isAudited, "the first read of a closed image's snapshot waits for a commit");
         Epoch before = Seat.Mon.Map.Epoch;
         bool isRemoved = false;
         Operator.Start(async () =>
@@ -216,12 +209,9 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
             await RemoveAsync(filler);
             isRemoved = true;
         });
-        Await("a removal", () => (HasOlderOsd || KnowsRemoval(filler, before)) && isRemoved, 30 * Second, Waits);
-        if (!HasOlderOsd)
-        {
-            Await("the image is freed", () => KnowsRemoval(filler, before) && Seat.Mon.Map.Epoch > before
-                && Seat.Mon.Map.ImageCount == Volumes.Count, 60 * Second, Waits);
-        }
+        Await("a removal", () => KnowsRemoval(filler, before) && isRemoved, 30 * Second, Waits);
+        Await("the image is freed", () => KnowsRemoval(filler, before) && Seat.Mon.Map.Epoch > before
+            && Seat.Mon.Map.ImageCount == Volumes.Count, 60 * Second, Waits);
         dead.Start();
         Await("the read ends", () => Operator.IsAtRest, 30 * Second, Waits);
         Remove(last);
@@ -411,7 +401,7 @@ internal sealed class BrimScenario(SimWorld world) : FamilyScenario(world, draw 
 
     private void Watch() => Every(100, () =>
     {
-        _overwrites.IsBounded = !_lacksMajority && !HasOlderOsd;
+        _overwrites.IsBounded = !_lacksMajority;
         _reads.Look(World.Now);
         _overwrites.Look(World.Now);
         OsdShard? small = Small.IsStarted ? OnePg.ShardOf(Small) : null;

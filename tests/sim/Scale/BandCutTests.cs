@@ -45,7 +45,7 @@ public sealed class BandCutTests
             admin.Start();
             ImageCreateRequest create = new() { Pool = PoolName, Name = "a", SizeBytes = Units.MiB, Spread = 1 };
             ulong id = admin.Command("create", new() { ImageCreate = create }).ImageCreateResult.Id;
-            ImageAcquireRequest open = new() { Image = id, MoreFeatures = (ulong)ClientFeatures };
+            ImageAcquireRequest open = new() { Image = id };
             open.Instance = Mon.MonWorld.BootOf(0).DeviceUuid;
             ulong generation = admin.Command("open", new() { ImageAcquire = open }).ImageAcquireResult.Generation;
             _ = admin.Command("close",

@@ -142,7 +142,7 @@ public sealed class BusyLeaderTests : IDisposable
 
     [Fact]
     public void Only_a_single_renewal_ends_an_owner() => Assert.Equal([Ok, Ok, Refused],
-        Renew([Own("a"), Own("of-an-older-monitor", HelloFeatures.None), new(Own("c")) { Generation = 1 }]));
+        Renew([Own("a"), Own("b"), new(Own("c")) { Generation = 1 }]));
 
     [Fact]
     public void An_owner_that_a_batch_ends_is_noticed() =>
@@ -169,12 +169,12 @@ public sealed class BusyLeaderTests : IDisposable
         return [.. boxes.Select(box => box[0])];
     }
 
-    private ImageRenewRequest Own(string name, HelloFeatures stored = HelloFeatures.Splits)
+    private ImageRenewRequest Own(string name)
     {
         ulong id = _world.Ask(Create(name)).ImageCreateResult.Id;
-        ImageAcquireRequest acquire = new() { Image = id, Instance = Owner, MoreFeatures = (ulong)stored };
+        ImageAcquireRequest acquire = new() { Image = id, Instance = Owner };
         ulong generation = _world.Ask(new() { ImageAcquire = acquire }).ImageAcquireResult.Generation;
-        return new() { Image = id, Instance = Owner, Generation = generation, Features = (ulong)HelloFeatures.Splits };
+        return new() { Image = id, Instance = Owner, Generation = generation };
     }
 
     private List<ControlStatus> Renew(ImageRenewRequest[] renewals, (SimSeat, MonClient)? asker = null)

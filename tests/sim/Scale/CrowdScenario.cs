@@ -124,7 +124,6 @@ internal sealed class CrowdScenario(SimWorld world) : ClusterScenario(world, Sha
     {
         long asked = World.Now;
         ImageAcquireRequest acquire = new() { Image = image, Instance = UuidBytes.ToBytes(client) };
-        acquire.MoreFeatures = (ulong)ClientFeatures;
         ControlReply reply = await mon.RequestAsync(new() { ImageAcquire = acquire }, PatienceNanos);
         if (reply.Status is not ControlStatus.StatusOk) { return; }
         Require(!_holders.Exists(one => one.Image == image && World.Now - Math.Min(asked, one.AskedNanos) < SureNanos),

@@ -149,19 +149,6 @@ public sealed class NarrowWatchTests : IDisposable
     }
 
     [Fact]
-    public void A_monitor_of_the_first_release_is_asked_for_everything()
-    {
-        _world.Seat.Do(_world.Client.Stop);
-        _world.Mons.ForEach(mon => mon.Kill());
-        SimSeat seat = _world.Mons[0].Host.Start().Seats[0];
-        OldMonitor old = new(seat.Transport);
-        seat.Transport.Acceptor = old;
-        seat.Do(() => Assert.Equal(Errno.None, seat.Transport.Listen(_world.Mons[0].Address, old, out _)));
-        _world.Require(() => old.Watch is not null, "a watch");
-        Assert.Equal((0UL, false), (old.Watch!.FromRevision, old.Watch.Narrow));
-    }
-
-    [Fact]
     public void An_older_whole_map_does_not_replace_it()
     {
         _world.Mons.ForEach(mon => _world.NewClient($"whole{mon.Id}", keys: null, mons: [mon]));
@@ -189,7 +176,7 @@ public sealed class NarrowWatchTests : IDisposable
             ulong id = Create(image).ImageCreateResult.Id;
             Change(new() { ImageAttach = new() { Image = id, Host = machine, Machine = machine } });
         }
-        OsdHeartbeatRequest beat = new() { WritesOnce = true, Features = (ulong)AnnouncedFeatures.OfOsd };
+        OsdHeartbeatRequest beat = new();
         beat.DeviceUuid = MonWorld.BootOf(0).DeviceUuid;
         beat.Boots = _world.Ask(new() { OsdBoot = MonWorld.BootOf(0) }).OsdBootResult.Boots;
         Change(new() { OsdHeartbeat = beat });
@@ -251,24 +238,6 @@ public sealed class NarrowWatchTests : IDisposable
         Assert.True(outcome);
 
         async ReactorTask RunAsync() => outcome = await work();
-    }
-
-    /// <summary>Announces no feature, and notes the first watch.</summary>
-    private sealed class OldMonitor(ITransport transport) : IHelloGate, IConnectionAcceptor, IControlService
-    {
-        public WatchRequest? Watch { get; private set; }
-
-        public string? Check(in Hello peer, out Hello own, out ITransport target)
-        {
-            (own, target) = (new Hello { Role = PeerRole.Mon, Cluster = MonWorld.Cluster }, transport);
-            return null;
-        }
-
-        public IConnectionHandler OnAccepted(IConnection connection) => new ControlSession(this, connection);
-
-        public void OnRequest(ControlSession session, ulong id, ControlRequest request) => Watch ??= request.Watch;
-
-        public void OnSessionClosed(ControlSession session) { }
     }
 
     private sealed class CountingListener : IRouteListener

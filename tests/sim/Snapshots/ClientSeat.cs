@@ -21,17 +21,13 @@ internal sealed class ClientSeat
 
     private readonly VolumeScenario _scenario;
     private readonly OsdLinks _links;
-    private readonly bool _isOlder;
 
-    /// <param name="isOlder">True for a version without snapshots.</param>
-    public ClientSeat(VolumeScenario scenario, SimSeat seat, MonClientOptions options, bool isOlder = false)
+    public ClientSeat(VolumeScenario scenario, SimSeat seat, MonClientOptions options)
     {
-        (_scenario, Seat, _isOlder) = (scenario, seat, isOlder);
+        _scenario = scenario;
+        Seat = seat;
         Mon = new MonClient(seat.Reactor, seat.Transport, options, scenario.World.Prng.Fork());
-        MonImageAuthority authority = new(seat.Reactor, Mon, options.Instance)
-        {
-            OwnFeatures = isOlder ? HelloFeatures.EncryptedImages : AnnouncedFeatures.OfClient,
-        };
+        MonImageAuthority authority = new(seat.Reactor, Mon, options.Instance);
         _links = new OsdLinks(seat.Reactor, seat.Transport, authority,
             new ImageClientOptions { Instance = options.Instance, MaxRequests = 64, IsShared = true });
         scenario.Maps.Add(Mon.Map);
@@ -79,7 +75,6 @@ internal sealed class ClientSeat
         ImageOpenResult opened = await port.Client.OpenAsync(volume.Pool,
             snapshot is null ? volume.Name : $"{volume.Name}@{snapshot.Name}", mode, Seat.Process.Host.Name, OpenNanos);
         _scenario.Note(Seat.Process.Host, $"open {port.Client.Name} as {port.Client.Generation}: {opened.Text}");
-        if (!opened.IsOk && _isOlder && _scenario.Splitter is { HasAsked: true }) { return null; }
         if (opened.Status is Errno.NotFound or Errno.NotPermitted && !(snapshot?.IsRemoved ?? volume.IsRemoved))
         {
             throw new SimFailure($"{port.Client.Name} is gone: {opened.Text}");

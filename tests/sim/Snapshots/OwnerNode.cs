@@ -14,13 +14,12 @@ namespace Fastblock.Tests.Sim.Snapshots;
 /// <param name="users">Each has one volume open at a time, and chooses the next; null = none for now.</param>
 internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<VolumeUse?>> users) : ISimNode
 {
-    private readonly bool _mayBeOlder;
     private int _working;
 
-    /// <summary>Makes an owner of given volumes. In one life of four it has a version without snapshots.</summary>
+    /// <summary>Makes an owner of given volumes.</summary>
     public OwnerNode(VolumeScenario scenario, string name, List<Volume> volumes) : this(scenario, name,
-        volumes.ConvertAll<Func<VolumeUse?>>(one => () => new(one, ImageOpenMode.TakeOver, 8000))) =>
-        _mayBeOlder = volumes.TrueForAll(one => Band.Of(one.Id).IsWide);
+        volumes.ConvertAll<Func<VolumeUse?>>(one => () => new(one, ImageOpenMode.TakeOver, 8000)))
+    { }
 
     /// <summary>A command that the machine keeps giving, and that dies with it.</summary>
     public Func<ClientSeat, ReactorTask>? Chore { get; init; }
@@ -36,10 +35,8 @@ internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<
     {
         SimProcess process = Host.Start(2);
         MonClientOptions options = scenario.ClientOptions();
-        bool isOlder = _mayBeOlder && scenario.World.Prng.Below(4) == 0;
-        if (isOlder && scenario.Splitter is not null) { UpgradeLate(process); }
-        ClientSeat first = new(scenario, process.Seats[0], options, isOlder);
-        ClientSeat second = new(scenario, process.Seats[1], options, isOlder);
+        ClientSeat first = new(scenario, process.Seats[0], options);
+        ClientSeat second = new(scenario, process.Seats[1], options);
         if (Chore is null) { scenario.MaybeNarrow(first.Mon); }
         scenario.MaybeNarrow(second.Mon);
         _working = users.Count + (Chore is null ? 0 : 1);
@@ -52,19 +49,6 @@ internal sealed class OwnerNode(VolumeScenario scenario, string name, List<Func<
             _working--;
         }
     }
-
-    /// <summary>An older version gets nothing from a pool that splits. It tries for a while, and is replaced.</summary>
-    private void UpgradeLate(SimProcess process) => scenario.World.Schedule(scenario.Pause(3000), () =>
-    {
-        if (!process.IsAlive) { return; }
-        if (!scenario.Splitter!.HasAsked)
-        {
-            UpgradeLate(process);
-            return;
-        }
-        Host.Kill();
-        Start();
-    });
 
     private async ReactorTask OwnAsync(ClientSeat first, ClientSeat second, Func<VolumeUse?> user)
     {

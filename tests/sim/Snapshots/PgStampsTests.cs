@@ -148,19 +148,6 @@ public sealed class PgStampsTests : IDisposable
         Assert.Equal((DataStatus.Ok, 99UL), (Write(3, stamp: 99), Applied));
     }
 
-    [Fact]
-    public void An_older_client_opens_once_the_map_has_all_snapshots_before_it()
-    {
-        (_client.Generation, _client.Epoch) = (2, new Epoch(99));
-        Assert.Equal(DataStatus.Ok, Ask(_client.Open)); // the older format proves that there are none
-        _world.Do(shard => shard.Format.TryKeepSnapshots());
-        _world.Require(() => _world.Shard!.Objects.WritesOnce, "the format changes");
-        _client.Generation = 3;
-        Assert.Equal(DataStatus.Again, Ask(_client.Open));
-        Show(Taken(20));
-        Assert.Equal((DataStatus.Ok, 20UL), (Ask(_client.Open), Applied));
-    }
-
     [Theory]
     [InlineData(15, 99, DataStatus.NoSuchSnapshot)]
     [InlineData(25, 30, DataStatus.NoSuchSnapshot)]

@@ -64,28 +64,6 @@ public sealed class BandMonitorTests
     public void A_fixed_jump_is_noticed() =>
         Defect.MustBeNoticed(SabotageKind.JumpNotRandom, "NotEqual", Two_copies_of_a_store_jump_to_different_ids);
 
-    [Fact]
-    public void Older_clients_see_neither_a_banded_image_nor_its_wide_clone()
-    {
-        ImageId banded = Create(_mon, "banded");
-        _ = _mon.CreateImage("wide");
-        _ = _mon.CreateImage("clone");
-        MonChanges changes = new(_mon.Store);
-        AncestorRecord parent = new() { Image = banded.Value, Snapshot = 1, SizeBytes = Units.MiB };
-        changes.Put(_mon.Map.Images.Last() with { Ancestors = [parent] });
-        _mon.Apply(changes);
-        WatchScope older = new(new WatchRequest(), MapView.All, AnnouncedFeatures.OfClient & ~HelloFeatures.Bands);
-        Assert.Equal(["wide"],
-            _mon.Map.Images.Where(one => older.Shows(_mon.Map, MapKeys.Image(one.Id))).Select(one => one.Name));
-        Assert.Equal(ControlStatus.StatusPermission, _mon.Acquire(banded.Value, _mon.Client).Status);
-    }
-
-    [Theory]
-    [InlineData(SabotageKind.BandShownToOld)]
-    [InlineData(SabotageKind.AncestorsBandIgnored)]
-    public void A_shown_image_is_noticed(object kind) =>
-        Defect.MustBeNoticed((SabotageKind)kind, "Equal", Older_clients_see_neither_a_banded_image_nor_its_wide_clone);
-
     [Theory]
     [InlineData(512, false)]
     [InlineData(513, true)]
@@ -146,7 +124,7 @@ public sealed class BandMonitorTests
     {
         _mon.Facts.MeasureStore = () => (recordMib << 20, 4 * Units.GiB);
         MonAddRequest add = new() { Address = "10.9.0.1:7300", CheckOnly = true, Level = Levels.Own };
-        (add.StoreUuid, add.Features) = (UuidBytes.ToBytes(MonFixture.Device(9)), (ulong)AnnouncedFeatures.OfMon);
+        add.StoreUuid = UuidBytes.ToBytes(MonFixture.Device(9));
         long told = _mon.Do(new() { MonAdd = add }).MonAddResult.RecordBytes;
         Assert.Equal(fileMib << 20, MonMkfsCommand.FileBytesFor(told));
         Assert.Equal(Math.Max(fileMib, 2000) << 20, MonMkfsCommand.FileBytesFor(told, wish: 2000 * Units.MiB));
@@ -161,15 +139,7 @@ public sealed class BandMonitorTests
         Assert.True(_mon.HasHealth("POOL_WITHOUT_BANDS"));
     }
 
-    private static MonFixture Make(ulong seed)
-    {
-        MonFixture mon = new MonFixture(seed: seed).WithOsds(3).WithPool(pgs: 256);
-        MonChanges changes = new(mon.Store);
-        changes.Put(MapKeys.Cluster, (mon.Map.Cluster! with { Flags = (ulong)ClusterFlag.Sums }).ToBytes());
-        mon.Apply(changes);
-        Assert.Equal("", SetBands(mon, true).Text);
-        return mon;
-    }
+    private static MonFixture Make(ulong seed) => new MonFixture(seed: seed).WithOsds(3).WithPool(pgs: 256);
 
     private static ControlReply SetBands(MonFixture mon, bool isOn) =>
         mon.Do(new() { PoolSet = new() { Name = "vol", Bands = isOn } });

@@ -10,8 +10,7 @@ namespace Fastblock.Tests.Unit.Client;
 
 public sealed class CompareAndWriteTests
 {
-    private static ClientBench Bench(HelloFeatures features = HelloFeatures.CompareAndWrite) =>
-        ClientBench.Opened(new FakeCluster { Features = features });
+    private static ClientBench Bench() => ClientBench.Opened(new FakeCluster());
 
     private static Errno Swap(ClientBench bench, long offset, byte[] expected, byte[] written) =>
         bench.Run(ImageOp.CompareAndWrite, offset, expected.Length, [.. expected, .. written]).Status;
@@ -40,28 +39,6 @@ public sealed class CompareAndWriteTests
         Assert.Equal(Errno.Invalid, Swap(bench, 512, new byte[4096], new byte[4096]));
         Assert.Equal(Errno.Invalid, bench.Run(ImageOp.CompareAndWrite, 0, 512, new byte[512]).Status);
         Assert.Equal(Errno.Invalid, bench.Run(ImageOp.CompareAndWrite, 0, 0, []).Status);
-    }
-
-    [Fact]
-    public void Is_never_sent_to_an_older_osd()
-    {
-        ClientBench bench = Bench(features: 0);
-        Assert.Equal(Errno.NotSupported, Swap(bench, 0, new byte[512], new byte[512]));
-    }
-
-    /// <summary>The first attempt was sent, and may have written.</summary>
-    [Fact]
-    public void Ends_with_an_error_if_the_next_leader_is_older()
-    {
-        ClientBench bench = Bench();
-        bench.Cluster.Script = (connection, op, _) =>
-        {
-            if (op != DataOp.CompareAndWrite) { return null; }
-            bench.Cluster.Features = 0;
-            connection.Close(Errno.ConnectionReset);
-            return FakeCluster.NoAnswer;
-        };
-        Assert.Equal(Errno.Io, Swap(bench, 0, new byte[512], new byte[512]));
     }
 
     [Fact]
@@ -103,7 +80,7 @@ public sealed class CompareAndWriteTests
     [Fact]
     public void Waits_for_room_only_until_it_holds_up_other_changes()
     {
-        ClientBench bench = ClientBench.Opened(new FakeCluster { Features = HelloFeatures.CompareAndWrite },
+        ClientBench bench = ClientBench.Opened(new FakeCluster(),
             new ImageClientOptions { WaitsWhenFull = () => true });
         bench.Cluster.Script = (_, op, _) => op == DataOp.CompareAndWrite ? DataStatus.NoSpace : null;
         ImageIo comparison = bench.Start(ImageOp.CompareAndWrite, 4096, 512, new byte[1024]);

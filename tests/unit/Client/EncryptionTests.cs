@@ -151,7 +151,7 @@ public sealed class EncryptionTests
 
     private static FakeCluster Cluster()
     {
-        FakeCluster cluster = new() { Features = HelloFeatures.CompareAndWrite };
+        FakeCluster cluster = new();
         cluster.PutImage(8 << 20, new Epoch(11), encryption: new OneImageKey(Key).Info);
         return cluster;
     }

@@ -101,9 +101,6 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
     /// <summary>Connections whose large probe is not answered yet.</summary>
     public List<FakeConnection> LargeProbes { get; } = [];
 
-    /// <summary>What the OSDs announce to understand.</summary>
-    public HelloFeatures Features { get; set; }
-
     /// <summary>Reads that each OSD has served.</summary>
     public int[] Reads { get; } = new int[3];
 
@@ -409,10 +406,6 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     private DataStatus CompareAndWrite(in DataRequest request, PooledBuffer data, int at)
     {
-        if ((Features & HelloFeatures.CompareAndWrite) == 0)
-        {
-            throw new InvalidOperationException("an OSD that does not know comparisons was asked for one");
-        }
         (ulong, ulong, ulong) done = (request.Pg.Value, request.OwnerGeneration, request.Sequence);
         (ulong, ulong, ulong) differed = (request.Pg.Value, request.OwnerGeneration, request.Sequence + 1);
         if (Applied.Contains(done)) { return DataStatus.Ok; }
@@ -441,10 +434,6 @@ internal sealed class FakeCluster : ITransport, IImageAuthority
 
     private PooledBuffer ListObjects(in DataRequest request, out int bytes)
     {
-        if ((Features & HelloFeatures.ObjectLists) == 0)
-        {
-            throw new InvalidOperationException("an OSD that does not know lists was asked for one");
-        }
         List<uint> list = [0, 0];
         for (uint index = request.ObjectIndex; index < Data.Length / ObjectBytes && list[1] == 0; index++)
         {

@@ -14,7 +14,6 @@ internal sealed class FakeConnection(FakeCluster cluster, uint osd, int shard, I
         Role = PeerRole.Osd,
         NodeId = osd,
         Shard = (ushort)shard,
-        Features = cluster.Features,
     };
 
     public uint Osd => osd;

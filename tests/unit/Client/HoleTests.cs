@@ -17,9 +17,8 @@ public sealed class HoleTests
     private const int Objects = 64;
     private const long ImageBytes = (long)Objects * FakeCluster.ObjectBytes;
 
-    private static ClientBench Opened(HelloFeatures features = HelloFeatures.ObjectLists,
-        ImageClientOptions? options = null) =>
-        ClientBench.Opened(new FakeCluster(ImageBytes) { Features = features }, options);
+    private static ClientBench Opened(ImageClientOptions? options = null) =>
+        ClientBench.Opened(new FakeCluster(ImageBytes), options);
 
     /// <summary>Lists are only asked for when they pay.</summary>
     private static void LetItList(ClientBench bench)
@@ -51,15 +50,6 @@ public sealed class HoleTests
         };
         Assert.Equal(1, Cost(bench, () => Assert.Equal(Errno.None, bench.Run(op, 4096, ImageBytes - 8192).Status)));
         Assert.Equal(0, logged);
-    }
-
-    [Fact]
-    public void Are_asked_for_one_by_one_where_an_osd_is_too_old()
-    {
-        ClientBench bench = Opened(features: 0);
-        LetItList(bench);
-        Assert.Equal(Objects,
-            Cost(bench, () => Assert.Equal(Errno.None, bench.Run(ImageOp.Discard, 0, ImageBytes).Status)));
     }
 
     [Theory]
@@ -145,7 +135,7 @@ public sealed class HoleTests
     public void Are_told_of_in_one_long_stretch_and_data_up_to_a_limit()
     {
         const long Large = 3L << 30;
-        FakeCluster cluster = new(ImageBytes) { Features = HelloFeatures.ObjectLists };
+        FakeCluster cluster = new(ImageBytes);
         ClientBench bench = ClientBench.Opened(cluster);
         LetItList(bench);
         cluster.PutImage(Large, new Epoch(11));
@@ -179,7 +169,7 @@ public sealed class HoleTests
     public void Are_listed_once_for_a_snapshot()
     {
         const long Size = 64L << 30;
-        FakeCluster cluster = new(ImageBytes) { Features = HelloFeatures.ObjectLists, ListPage = 1 };
+        FakeCluster cluster = new(ImageBytes) { ListPage = 1 };
         cluster.Snapshots.Add(new SnapshotRecord { Id = 20, Name = "s", SizeBytes = Size });
         List<long> stored = [];
         for (long at = 0; at < ImageBytes; at += 2 * FakeCluster.ObjectBytes) { stored.Add(at); }
@@ -202,15 +192,6 @@ public sealed class HoleTests
     }
 
     [Fact]
-    public void Cost_a_reader_one_request_for_each_object_where_an_osd_is_too_old()
-    {
-        (ClientBench reader, _) = Reader(1L << 30, features: 0);
-        Assert.Equal((1L << 30) / FakeCluster.ObjectBytes,
-            Cost(reader, () => Assert.Empty(FindData(reader, 1L << 30))));
-        reader.Close();
-    }
-
-    [Fact]
     public void Keep_no_reader_open_whose_lists_do_not_come()
     {
         (ClientBench reader, FakeCluster cluster) = Reader(2L << 30);
@@ -228,10 +209,9 @@ public sealed class HoleTests
         Assert.Equal(Errno.ShutDown, io.Status);
     }
 
-    private static (ClientBench Reader, FakeCluster Cluster) Reader(long imageBytes,
-        HelloFeatures features = HelloFeatures.ObjectLists)
+    private static (ClientBench Reader, FakeCluster Cluster) Reader(long imageBytes)
     {
-        FakeCluster cluster = new(ImageBytes) { Features = features };
+        FakeCluster cluster = new(ImageBytes);
         cluster.PutImage(imageBytes, new Epoch(11));
         ClientBench reader = new(cluster);
         Assert.Equal(Errno.None, reader.Open(ImageOpenMode.ReadOnly).Status);

@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
+using Fastblock.Net.Codec;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Tests.Unit.Native;
@@ -41,7 +42,8 @@ public sealed class ImageClientAllocationTests : IImageIoListener
     [InlineData(false, 1)]
     public void An_inherited_read_allocates_nothing_in_steady_state(bool hasLists, int inheritedBlocks)
     {
-        FakeCluster cluster = new() { Inherited = [0b10], Features = hasLists ? HelloFeatures.ObjectLists : default };
+        FakeCluster cluster = new() { Inherited = [0b10] };
+        if (!hasLists) { cluster.Script = (_, op, _) => op is DataOp.ListObjects ? DataStatus.Invalid : null; }
         cluster.PutImage(cluster.Data.Length, cluster.Map.Epoch);
         Array.Fill(cluster.Written, true);
         ClientBench bench = ClientBench.Opened(cluster);

@@ -11,10 +11,9 @@ namespace Fastblock.Tests.Unit.Client;
 /// one cannot serve. Method: three OSDs on hosts 0 to 2, of which 0 and 1 share a rack. OSD 0 leads every PG.</summary>
 public sealed class NearestReadTests
 {
-    private static ClientBench Open(string host, string rack, HelloFeatures features = HelloFeatures.ReplicaReads,
-        PlaceAliases? aliases = null)
+    private static ClientBench Open(string host, string rack, PlaceAliases? aliases = null)
     {
-        FakeCluster cluster = new() { Features = features, OwnPlace = aliases };
+        FakeCluster cluster = new() { OwnPlace = aliases };
         System.Array.Clear(cluster.Leaders);
         ClientBench bench = ClientBench.Opened(cluster,
             new ImageClientOptions { Place = new ClientLocation(host, rack) });
@@ -52,14 +51,6 @@ public sealed class NearestReadTests
     {
         ClientBench bench = Open("mine", "ours", aliases: new PlaceAliases { Hosts = { host }, Rack = rack });
         Assert.Equal(10, ReadTen(bench)[2]);
-    }
-
-    /// <summary>An older OSD would end the connection over a flag that it does not know.</summary>
-    [Fact]
-    public void Asks_only_who_has_announced_to_understand_it()
-    {
-        ClientBench bench = Open("host2", "", features: 0);
-        Assert.Equal(10, ReadTen(bench)[0]);
     }
 
     [Fact]

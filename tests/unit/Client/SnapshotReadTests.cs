@@ -55,7 +55,6 @@ public sealed class SnapshotReadTests
     [Fact]
     public void An_owner_asks_for_the_changes_of_empty_objects()
     {
-        _bench.Cluster.Features = HelloFeatures.ObjectLists;
         _ = _bench.Open(ImageOpenMode.Write);
         for (int i = 0; i < 3; i++) { _ = Map(since: 0); }
         _bench.Cluster.Seen!.Clear();

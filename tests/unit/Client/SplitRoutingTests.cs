@@ -21,7 +21,7 @@ public sealed class SplitRoutingTests
     private const long ObjectBytes = FakeCluster.ObjectBytes;
 
     private readonly ClientBench _bench = new(
-        new FakeCluster(Objects * ObjectBytes) { Features = HelloFeatures.ObjectLists | HelloFeatures.CompareAndWrite },
+        new FakeCluster(Objects * ObjectBytes),
         new ImageClientOptions { IsShared = true, ReadsAfterTakeover = true, WaitsWhenFull = () => true });
 
     private FakeCluster Cluster => _bench.Cluster;

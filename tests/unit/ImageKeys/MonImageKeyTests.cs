@@ -35,20 +35,10 @@ public sealed class MonImageKeyTests
     }
 
     [Fact]
-    public void Only_a_client_that_encrypts_may_own_the_image()
-    {
-        ulong image = Create();
-        Assert.Equal(ControlStatus.StatusPermission, Acquire(image, knowsEncryption: false).Status);
-        Assert.Equal(ControlStatus.StatusOk, Acquire(image, knowsEncryption: true).Status);
-    }
-
-    [Fact]
     public void These_tests_notice_the_loss_of_either_rule()
     {
         _ = Defect.MustBeNoticed(SabotageKind.LastKeyRemoved, "StatusWrongState",
             new MonImageKeyTests().Slots_are_added_and_removed_but_never_the_last);
-        _ = Defect.MustBeNoticed(SabotageKind.PlainTextAccepted, "StatusPermission",
-            new MonImageKeyTests().Only_a_client_that_encrypts_may_own_the_image);
     }
 
     [Fact]
@@ -69,9 +59,6 @@ public sealed class MonImageKeyTests
     [Fact]
     public void Bad_requests_are_refused()
     {
-        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.EncryptedImages);
-        Assert.Equal(ControlStatus.StatusWrongState, TryCreate(Slot("first")).Status);
-        _mon.Facts.AllMonsHave = _ => true;
         Assert.Equal(ControlStatus.StatusInvalid, TryCreate(null).Status);
         ImageCreateRequest keyless = new() { Pool = "vol", Name = "secret", SizeBytes = Units.GiB, Cipher = 1 };
         Assert.Equal(ControlStatus.StatusInvalid, _mon.Do(new ControlRequest { ImageCreate = keyless }).Status);

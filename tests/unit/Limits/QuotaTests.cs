@@ -8,7 +8,7 @@ using Xunit;
 namespace Fastblock.Tests.Unit.Limits;
 
 /// <summary>Goal: the monitors keep pools within their quotas. The pool has three images of 1 GiB, and 8 PGs.</summary>
-public sealed class QuotaTests() : SnapFixture(areOsdsNew: false)
+public sealed class QuotaTests : SnapFixture
 {
     private PoolInfo Pool => Mon.Map.Pools.Single();
 
@@ -77,18 +77,8 @@ public sealed class QuotaTests() : SnapFixture(areOsdsNew: false)
     }
 
     [Fact]
-    public void A_quota_that_an_older_server_would_ignore_is_refused()
-    {
-        for (uint osd = 0; osd < 3; osd++) { Report(osd, isNew: osd != 1, writesOnce: false); }
-        Refused(Set(new() { MaxUsedBytes = Units.TiB }), ControlStatus.StatusWrongState, "osd.1");
-        Ok(Set(new() { MaxProvisionedBytes = Units.TiB }));
-        Report(1, writesOnce: false);
-        Ok(Set(new() { MaxUsedBytes = Units.TiB }));
+    public void A_negative_quota_is_refused() =>
         Refused(Set(new() { MaxUsedBytes = -1 }), ControlStatus.StatusInvalid, "negative");
-        Mon.Facts.AllMonsHave = _ => false;
-        Refused(Set(new() { MaxProvisionedBytes = 1 }), ControlStatus.StatusWrongState, "not every monitor");
-        Ok(Set(new() { MaxProvisionedBytes = 0, MaxUsedBytes = 0 }));
-    }
 
     private static void Exceeds(ControlReply reply) => Refused(reply, ControlStatus.StatusWrongState, "the quota");
 

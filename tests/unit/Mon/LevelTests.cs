@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Store;
@@ -70,7 +71,7 @@ public sealed class LevelTests
     [Fact]
     public void An_OSD_before_the_previous_release_is_always_refused()
     {
-        ControlReply boot = Boot(2, Levels.Previous, AnnouncedFeatures.OfOsd & ~HelloFeatures.Sites);
+        ControlReply boot = Boot(2, Levels.Previous, features: 0x3_2200_51FC);
         Assert.Equal(ControlStatus.StatusPermission, boot.Status);
         Assert.Contains("upgrade it to 0.4.0 first", boot.Text, StringComparison.Ordinal);
     }
@@ -119,11 +120,11 @@ public sealed class LevelTests
         _mon.Apply(changes);
     }
 
-    private ControlReply Boot(uint osd, uint level, HelloFeatures? features = null)
+    private ControlReply Boot(uint osd, uint level, ulong features = Previous.OsdFeatures)
     {
         OsdBootRequest boot = MonFixture.BootOf(osd);
         boot.Level = level;
-        boot.Features = (ulong)(features ?? AnnouncedFeatures.OfOsd);
+        boot.Features = features;
         return _mon.Do(new() { OsdBoot = boot });
     }
 
@@ -133,7 +134,7 @@ public sealed class LevelTests
         {
             StoreUuid = UuidBytes.ToBytes(MonFixture.Device(9)),
             Address = "10.0.0.9:7300",
-            Features = (ulong)AnnouncedFeatures.OfMon,
+            Features = Previous.MonFeatures,
             Level = level,
             CheckOnly = true,
         },

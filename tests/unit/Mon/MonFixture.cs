@@ -59,9 +59,6 @@ internal sealed class MonFixture
     /// <summary>The peer that asks: one without a key.</summary>
     public Caller Caller { get; set; } = new(PeerRole.Client, 0, "", default, Guid.Empty, false);
 
-    /// <summary>What OSDs announce.</summary>
-    public HelloFeatures OsdFeatures { get; set; }
-
     /// <summary>What every complete replica has.</summary>
     public long PgBytes { get; set; } = 4096;
 
@@ -119,7 +116,7 @@ internal sealed class MonFixture
         {
             uint id = (uint)Map.OsdCount;
             Do(new ControlRequest { OsdNew = NewOsd(id, $"h{id / perHost}") });
-            Do(new ControlRequest { OsdBoot = new(BootOf(id)) { Features = (ulong)OsdFeatures } });
+            Do(new ControlRequest { OsdBoot = BootOf(id) });
         }
         return this;
     }
@@ -164,7 +161,6 @@ internal sealed class MonFixture
             SizeBytes = Units.GiB,
             UsedBytes = Units.MiB,
             Full = true,
-            Features = (ulong)OsdFeatures,
             Level = Levels.Own,
         };
         foreach (PgInfo pg in Map.Pgs)

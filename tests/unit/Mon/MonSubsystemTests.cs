@@ -399,16 +399,6 @@ public sealed class MonSubsystemTests
         Assert.InRange(Db.ToBytes().Length, 30_000, ClusterLimits.MaxSubsystemBytes);
     }
 
-    /// <summary>An older monitor may lead next, and would refuse gateways.</summary>
-    [Fact]
-    public void Subsystems_wait_until_all_monitors_know_them()
-    {
-        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.FabricsRecords);
-        Refused(Create(), ControlStatus.StatusWrongState, "upgraded");
-        _mon.Facts.AllMonsHave = _ => true;
-        Assert.Equal(ControlStatus.StatusOk, Create().Status);
-    }
-
     /// <summary>A newer monitor has led, and has written fields that this version does not know.</summary>
     [Fact]
     public void Fields_of_a_newer_version_stay()

@@ -185,7 +185,7 @@ public sealed class WatcherTests : IControlService
 
     private Watcher NewWatcher(ulong id, WatchRequest request, MapView? view = null) =>
         new(_session, id, request.FromRevision, heldRevision: request.FromRevision,
-            new WatchScope(request, view ?? MapView.All, AnnouncedFeatures.OfClient));
+            new WatchScope(request, view ?? MapView.All));
 
     /// <returns>True when the watcher is up to date.</returns>
     private bool Pump(Watcher watcher)

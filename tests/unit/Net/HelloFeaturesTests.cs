@@ -22,32 +22,29 @@ public sealed class HelloFeaturesTests
         Assert.Equal(Bits, Bits.Distinct());
     }
 
+    /// <summary>The masks are those of release 0.4.0. Bit 18 depends on OpenSSL.</summary>
     [Theory]
-    [InlineData(nameof(PeerRole.Osd), 0x41FCUL)]
-    [InlineData(nameof(PeerRole.Mon), 0x107_0800UL)]
-    [InlineData(nameof(PeerRole.Client), 0x800UL)]
-    public void A_role_announces_all_that_it_did_in_the_second_release(string role, ulong released)
+    [InlineData(nameof(PeerRole.Osd), 0x1_0007_2200_51FCUL)]
+    [InlineData(nameof(PeerRole.Mon), 0x7_0824_0313_1800UL)]
+    [InlineData(nameof(PeerRole.Client), 0x3_0000_0200_1800UL)]
+    public void A_role_announces_all_that_it_did_in_the_previous_release(string role, ulong released)
     {
-        HelloFeatures now = role switch
-        {
-            nameof(PeerRole.Osd) => AnnouncedFeatures.OfOsd,
-            nameof(PeerRole.Mon) => AnnouncedFeatures.OfMon,
-            _ => AnnouncedFeatures.OfClient,
-        };
-        Assert.Equal(released, (ulong)now & released);
+        byte[] body = new byte[HelloCodec.SizeBytes];
+        HelloCodec.Write(body, new Hello { Role = Enum.Parse<PeerRole>(role) });
+        Assert.Equal(released, BitConverter.ToUInt64(body, 16));
+        Assert.All(Bits, bit => Assert.Equal(0UL, released & (ulong)bit));
     }
 
     [Fact]
     public void The_manual_has_every_bit()
     {
         string source = File.ReadAllText(RepositoryFiles.PathOf("Net/Transport/HelloFeatures.cs"));
-        StringBuilder table = new("| bit | announced by | meaning |\n|---|---|---|\n");
+        StringBuilder table = new("| bit | meaning |\n|---|---|\n");
         foreach (HelloFeatures bit in Bits)
         {
             Match summary = Regex.Match(source, $@"<summary>(.{{1,80}})</summary>\s+{bit} =");
             Assert.True(summary.Success, $"{bit} needs a summary of at most 80 characters");
-            string roles = AnnouncedFeatures.RolesOf(bit) is [_, ..] always ? string.Join(", ", always) : "see above";
-            _ = table.Append($"| {BitOperations.Log2((ulong)bit)} | {roles} | {summary.Groups[1].Value} |\n");
+            _ = table.Append($"| {BitOperations.Log2((ulong)bit)} | {summary.Groups[1].Value} |\n");
         }
         GeneratedParts.CheckPart(RepositoryFiles.PathOf("docs/internals/wire-protocol.md"), "features",
             table.ToString());

@@ -21,7 +21,7 @@ public sealed class PairMonitorTests
 
     public PairMonitorTests()
     {
-        SetCluster(ClusterFlag.Sums, 1, 2, 3);
+        SetMons(1, 2, 3);
         Assert.Equal("", Create("vol").Text);
         Report();
     }
@@ -35,13 +35,6 @@ public sealed class PairMonitorTests
         Assert.Equal((2, 3U), (pool.Replicas, PoolRecord.Parser.ParseFrom(pool.ToBytes()).Replicas));
     }
 
-    [Fact]
-    public void A_cluster_that_admits_older_servers_gets_no_pairs()
-    {
-        SetCluster(ClusterFlag.None, 1, 2, 3);
-        Assert.Contains("upgrade all", Create("more", isSure: true).Text, StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData(new byte[] { 1 })]
     [InlineData(new byte[] { 1, 2 })]
@@ -49,7 +42,7 @@ public sealed class PairMonitorTests
     public void A_missing_tie_breaker_needs_a_confirmation_and_is_reported(byte[] hosts)
     {
         Assert.False(_mon.HasHealth("NO_TIE_BREAKER"));
-        SetCluster(ClusterFlag.Sums, hosts);
+        SetMons(hosts);
         Assert.Matches("without the host 127.0.0.1.*--disks none", Create("more").Text);
         Assert.Equal("", Create("more", isSure: true).Text);
         Assert.True(_mon.HasHealth("NO_TIE_BREAKER"));
@@ -261,12 +254,12 @@ public sealed class PairMonitorTests
     private ControlReply Create(string name, bool isSure = false) =>
         _mon.Do(new() { PoolCreate = new() { Name = name, Replicas = 2, PgCount = 4, AllowLessSafety = isSure } });
 
-    private void SetCluster(ClusterFlag flags, params byte[] hosts)
+    private void SetMons(params byte[] hosts)
     {
         MonInfo[] mons = [.. hosts.Select((host, id) => new MonInfo(new MonId((uint)id),
             new NetAddress(new IPAddress([127, 0, 0, host]), (ushort)(3300 + id)), MonFixture.Device((uint)id)))];
         MonChanges changes = new(_mon.Store);
-        changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Flags = (ulong)flags, Mons = mons }).ToBytes());
+        changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Mons = mons }).ToBytes());
         _mon.Apply(changes);
     }
 

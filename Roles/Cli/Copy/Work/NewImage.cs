@@ -60,7 +60,6 @@ internal static class NewImage
         };
         // A stream tells its size only at its end, and might outgrow any band.
         if (create.Spread == 0 && sizeBytes == Units.SectorBytes) { create.Spread = (uint)Band.Wide.Strands; }
-        await SpreadOption.CheckAsync(run.Step(), create.Spread);
         (IImageKeys? keys, NewImageKey? first) = (plainKeys, null);
         if (run.Parsed.GetValue(CopyOptions.Encrypt))
         {

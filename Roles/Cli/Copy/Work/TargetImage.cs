@@ -135,7 +135,7 @@ internal sealed class TargetImage(CopyRun run, CopyImage image, IImageKeys? keys
         if ((await run.FindAsync(Spec)).Id != Id) { throw Changed(); }
         ImageResizeRequest request =
             new() { Pool = Spec.Pool, Name = Spec.Image, Id = Id.Value, SizeBytes = bytes, AllowShrink = true };
-        _ = MonCalls.Accepted(await run.Step().Images.ResizeKnownAsync(request), $"image '{Spec}' was not resized");
+        _ = MonCalls.Accepted(await run.Step().Images.ResizeAsync(request), $"image '{Spec}' was not resized");
         _ = await run.Step().LayoutAsync();
         if (bytes != image.SizeBytes) { throw Changed(); }
 

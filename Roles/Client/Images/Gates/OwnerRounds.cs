@@ -31,7 +31,7 @@ internal sealed class OwnerRounds(Reactor reactor, OpenImage image, IImageAuthor
     {
         if (image.HasJoined && !Sabotage.Is(SabotageKind.StampPerCore)) { return; }
         ImageSnapshots now = image.Info.Snapshots;
-        if ((now.Stamp | now.Hold | _held) == 0 || (authority.OwnFeatures & HelloFeatures.Snapshots) == 0) { return; }
+        if ((now.Stamp | now.Hold | _held) == 0) { return; }
         if (now.Stamp > _stamp)
         {
             _stamp = now.Stamp;

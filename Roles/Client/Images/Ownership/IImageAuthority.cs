@@ -17,9 +17,6 @@ internal interface IImageAuthority
     /// <inheritdoc cref="Monitors.MonClient.OwnPlace"/>
     PlaceAliases? OwnPlace => null;
 
-    /// <summary>Features that the client announces and uses. With fewer, it acts like an older version.</summary>
-    HelloFeatures OwnFeatures => AnnouncedFeatures.OfClient;
-
     /// <param name="image">The listener hears of no change that only concerns other images.</param>
     void AddListener(IRouteListener listener, ImageId image);
 

@@ -4,6 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
@@ -41,8 +42,6 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     public ClusterMap Map => _mons.Map;
 
     public PlaceAliases? OwnPlace => _mons.OwnPlace;
-
-    public HelloFeatures OwnFeatures { get; init; } = AnnouncedFeatures.OfClient;
 
     /// <summary>The only owner from which an image is taken over; Guid.Empty = any owner.</summary>
     public Guid OnlyFrom { get; init; }
@@ -109,8 +108,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
     {
         if (name.Length == 0) { return (Errno.Invalid, null, "the name of the snapshot is missing"); }
         ControlRequest find = new() { SnapshotList = new() { Image = image.Value, Name = name } };
-        ControlReply reply =
-            OldMonitor.Explain(find, await _mons.RequestAsync(find, deadlineNanos - _reactor.NowNanos));
+        ControlReply reply = await _mons.RequestAsync(find, deadlineNanos - _reactor.NowNanos);
         if (reply.Status != ControlStatus.StatusOk) { return (StatusOf(reply.Status), null, reply.Text); }
         if (reply.SnapshotListResult?.Snapshots is not [{ Record: { Id: > 0 } found } status]
             || !ImageInfo.IsValidSize(found.SizeBytes))
@@ -181,7 +179,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             Version = ThisAssembly.Version,
             Instance = UuidBytes.ToBytes(_instance),
             Generation = generation,
-            Features = (ulong)OwnFeatures,
+            Features = Previous.ClientFeatures,
             Load = load,
         }, deadlineNanos, SharesRenewals);
         // From a monitor that accepts this client, it means that another client owns the image. Monitors that refuse
@@ -200,7 +198,7 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             Instance = UuidBytes.ToBytes(_instance),
             Description = description,
             Closed = !isOpen,
-            Features = (ulong)OwnFeatures,
+            Features = Previous.ClientFeatures,
             Snapshot = snapshot,
             Load = load,
         }, deadlineNanos, SharesRenewals);
@@ -257,8 +255,8 @@ internal sealed class MonImageAuthority : IImageAuthority, IMapListener
             Host = Processes is null ? "" : HostName.Full,
             Ban = Ban,
             Finishes = finishes,
-            KnowsEncryption = true,
-            MoreFeatures = (ulong)(OwnFeatures & ~HelloFeatures.EncryptedImages),
+            KnowsEncryption = Previous.Knows,
+            MoreFeatures = Previous.ClientFeatures,
         };
     }
 

@@ -40,9 +40,6 @@ internal sealed class OsdLink : IConnectionHandler
 
     public bool IsUp => _connection is { IsUp: true };
 
-    /// <summary>Features that the OSD has announced; 0 without a connection.</summary>
-    public HelloFeatures Features => IsUp ? _connection!.PeerHello.Features : 0;
-
     /// <summary>True if the OSD was silent for too long and has not been heard since.</summary>
     public bool IsSuspect => _suspectSinceNanos is { } since && AnsweredNanos <= since;
 
@@ -80,7 +77,7 @@ internal sealed class OsdLink : IConnectionHandler
             Shard = (ushort)Shard,
             Cluster = _links.Map.Cluster?.Uuid ?? Guid.Empty,
             Instance = _links.Options.Instance,
-            Features = _links.Authority.OwnFeatures | (_links.Options.IsNoGateway ? HelloFeatures.NoGateway : 0),
+            Features = _links.Options.IsNoGateway ? HelloFeatures.NoGateway : HelloFeatures.None,
         };
         _connectingSinceNanos = nowNanos;
         _connection = _links.Transport.Connect(_address, in hello, this);

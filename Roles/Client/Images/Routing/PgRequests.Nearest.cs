@@ -30,8 +30,7 @@ internal sealed partial class PgRequests
         {
             return _link!;
         }
-        return _near.Ensure(now) == LinkState.Up && !_near.IsSuspect && !_near.Watch.IsCutOff(now)
-            && (_near.Features & HelloFeatures.ReplicaReads) != 0 ? _near : _link!;
+        return _near.Ensure(now) == LinkState.Up && !_near.IsSuspect && !_near.Watch.IsCutOff(now) ? _near : _link!;
     }
 
     private void FindNearest(PgInfo info)

@@ -108,18 +108,6 @@ internal sealed partial class PgRequests : TimerEntry
         }
         while (NextToSend() is { } op && EnsureLink(now))
         {
-            if ((op.Op == DataOp.ListObjects && (_link!.Features & HelloFeatures.ObjectLists) == 0)
-                || (op.IsSignOfLife && (_link!.Features & HelloFeatures.HalfFailures) == 0))
-            {
-                Finish(op, Errno.NotSupported);
-                continue;
-            }
-            if (op.Op == DataOp.CompareAndWrite && (_link!.Features & HelloFeatures.CompareAndWrite) == 0)
-            {
-                // An earlier attempt may have written before the PG got an older leader.
-                Finish(op, op.Sequence == 0 ? Errno.NotSupported : Errno.Io);
-                continue;
-            }
             OsdLink link = LinkFor(op, now);
             LinkDepth? depth = link == _link && !op.IsSessionOp ? _depth ??= _router.DepthOf(link) : null;
             if (depth is not null && (_waitsForTurn || !depth.TryPass(this)))
@@ -448,7 +436,6 @@ internal sealed partial class PgRequests : TimerEntry
         if (_avoided is not null && !_avoided.Watch.IsCutOff(now)) { _avoided = null; }
         bool isMapOld = _router.IsMapOverdue;
         _isLeaderUnknown &= isMapOld;
-        if ((link.Features & HelloFeatures.HalfFailures) == 0) { return DataFlags.None; }
         return (isMapOld ? DataFlags.OldMap : DataFlags.None)
             | (_avoided is not null || _isLeaderUnknown ? DataFlags.Forward : DataFlags.None);
     }

@@ -78,10 +78,7 @@ internal sealed class IdleCensus(PgShard shard)
         stored.CopyTo(body[HeadBytes..]);
         foreach (GroupPeer peer in pg.Group.Peers)
         {
-            if (peer.IsReachable && (peer.Link.Features & HelloFeatures.Splits) != 0)
-            {
-                _ = peer.Link.TrySend(FrameType.IndexTimes, body);
-            }
+            if (peer.IsReachable) { _ = peer.Link.TrySend(FrameType.IndexTimes, body); }
         }
     }
 

@@ -34,11 +34,6 @@ internal sealed partial class ScrubDriver
     private async ReactorTask<bool> ScrubSomeAsync(PgReplica pg, Plan plan)
     {
         if (pg.Info is null || !AreAllThere(pg)) { return false; }
-        if (!pg.Group!.CanAll(HelloFeatures.ScrubMarks))
-        {
-            Reached.Mark("osd: scrub waits for an upgrade");
-            return false;
-        }
         int depth = pg.Splits.Depth;
         bool isAnew = plan.IsAnew, goesOn = pg.Scrub.IsUnderWay && !isAnew;
         ObjectId? after = goesOn ? pg.Scrub.Position : null;

@@ -82,11 +82,6 @@ internal sealed partial class ScrubDriver
     private async ReactorTask<int> AlignAsync(PgReplica pg, Difference difference, List<Found> most)
     {
         (ObjectId obj, List<Found> found) = (difference.Key.Object, difference.Found);
-        if (!pg.Group!.CanAll(HelloFeatures.Rewrites))
-        {
-            Reached.Mark("osd: repair of a difference waits for an upgrade");
-            return 0;
-        }
         bool isUnreferenced = pg.Images.IsUnreferenced(obj);
         if (isUnreferenced)
         {

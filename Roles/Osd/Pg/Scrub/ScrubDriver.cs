@@ -219,8 +219,7 @@ internal sealed partial class ScrubDriver
     }
 
     /// <summary>True if the marks of a PG get <see cref="ScrubMark.CoversHoles"/>.</summary>
-    private bool CoversHoles(PgReplica pg) => _shard.Format.KeepsSums && pg.Group!.CanAll(HelloFeatures.BlockSums)
-        && !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
+    private bool CoversHoles(PgReplica pg) => _shard.Format.KeepsSums && !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
 
     /// <summary>True if the marks of a PG get <see cref="ScrubMark.ChecksOldBlocks"/>.</summary>
     private bool ChecksOldBlocks(PgReplica pg) => _shard.Map.Cluster is { HasOwnLevel: true } && CoversHoles(pg);

@@ -8,9 +8,6 @@ internal interface IStateTransferPath
     /// <summary>True if the state transfer does not wait for clients.</summary>
     bool IsUrgent { get; }
 
-    /// <summary>True if the follower takes blocks of which no replica has a good copy.</summary>
-    bool TakesLost { get; }
-
     /// <summary>Sends a part; its buffer is retained until it is sent.</summary>
     /// <returns>None, or the reason why the state transfer cannot continue.</returns>
     Errno TrySend(StateTransferPart part);

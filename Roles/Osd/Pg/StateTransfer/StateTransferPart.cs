@@ -84,8 +84,8 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
     private async ReactorTask<Errno> ReadSinglyAsync(PgReplica pg, int start, int blocks, IStateTransferPath path)
     {
         uint[] crc = new uint[1];
-        (bool takesLost, bool hasTriedFold) = (path.TakesLost, false);
-        BlockSet replaced = takesLost ? HalfMovedBlocks.CandidatesIn(pg, Object) : default;
+        bool hasTriedFold = false;
+        BlockSet replaced = HalfMovedBlocks.CandidatesIn(pg, Object);
         for (int i = 0; i < blocks; i++)
         {
             int offset = i * Units.BlockBytes;
@@ -113,7 +113,7 @@ internal sealed class StateTransferPart(PgShard shard, uint tag)
                 Reached.Mark("osd: half-moved block handed over");
                 (status, _crcs[i]) = (Errno.NoData, _reader.Crcs[0]);
             }
-            if (status is not (Errno.BadMessage or Errno.NoData) || !takesLost) { return status; }
+            if (status is not (Errno.BadMessage or Errno.NoData)) { return status; }
             Reached.Mark("osd: block without a good copy handed over");
             Buffer!.Span(offset, Units.BlockBytes).Clear();
             HasLost = true;

@@ -114,13 +114,8 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
                 LogEnd end = new(description!.LeaderEnd.Term, new LogIndex(_lastIndex));
                 _base = (description with { LeaderEnd = end }).EncodeForPeer(_pg.Group.MembersIndex);
                 List<byte[]> sessions = PackSessions();
-                // A follower that does not understand the state would refuse it, and ask again immediately.
-                bool isTooOld = _base.Length > 0
-                    && (_connection!.PeerHello.Features & HelloFeatures.MemberChanges) == 0;
-                isTooOld |= (_connection!.PeerHello.Features & HelloFeatures.Splits) == 0
-                    && _shard.Objects.LostRanges.Of(_pg.Id).Count > 0;
                 _shard.Reactor.Arm(_timer, _shard.Reactor.NowNanos + TickNanos);
-                status = isTooOld ? Errno.NotSupported : await SendStateAsync(sessions);
+                status = await SendStateAsync(sessions);
                 _shard.Reactor.Disarm(_timer);
                 _pg.Group.UnpinLog();
             }
@@ -135,8 +130,7 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
     /// this follower to be committed. The epoch keeps an older map from showing them as zeros there.</summary>
     private void LeaveOutRemoved()
     {
-        bool isKnown = (_shard.Host.Options.Features & _connection!.PeerHello.Features & HelloFeatures.RoomLadder) != 0;
-        _isPeerShort = isKnown && (_changes.LackedRoom || _pg.Followers.IsFull(_peer));
+        _isPeerShort = _changes.LackedRoom || _pg.Followers.IsFull(_peer);
         if (!_isPeerShort) { return; }
         _leftOut = _pg.Images.Removed();
         if (_leftOut.Count == 0 || Sabotage.Is(SabotageKind.TransferForgetsPurgeEpoch)) { return; }
@@ -344,16 +338,13 @@ internal sealed class StateTransferSource : IConnectionHandler, IStateTransferPa
         && _pg.Splits.Depth == _depth && !_pg.Splits.IsForking;
 
     /// <summary>True if the next attempt can send only the changed parts of an object.</summary>
-    private bool TellsChanges => (_connection!.PeerHello.Features & HelloFeatures.ObjectChanges) != 0
-        && _shard.Objects.Options.SlotsPerObject <= StateTransferChanges.MaxUnits;
+    private bool TellsChanges => _shard.Objects.Options.SlotsPerObject <= StateTransferChanges.MaxUnits;
 
     /// <summary>True if the next attempt will have less to do.</summary>
     public bool HasProgressed => TellsChanges && _changes.HasProgressed;
 
     /// <summary>Also true if the log is about to run short for this state transfer, unless it has progressed.</summary>
     bool IStateTransferPath.IsUrgent => _isUrgent || (!HasProgressed && _pg.Group!.PinnedBytes > PinLimit / 2);
-
-    bool IStateTransferPath.TakesLost => (_connection!.PeerHello.Features & HelloFeatures.LostBlocks) != 0;
 
     /// <summary>Sends blocks of one object; the buffer is retained until they are sent.</summary>
     Errno IStateTransferPath.TrySend(StateTransferPart part)

@@ -74,9 +74,6 @@ internal partial class ClusterScenario : Scenario
     /// <summary>Splits PGs during the trouble; null = they stay as they are.</summary>
     public PoolSplitter? Splitter { get; set; }
 
-    /// <summary>With fewer features, the clients act like an older version.</summary>
-    public HelloFeatures ClientFeatures { get; set; } = AnnouncedFeatures.OfClient;
-
     /// <summary>No image is removed under its clients.</summary>
     public virtual bool KeepsImages => true;
 
@@ -175,7 +172,7 @@ internal partial class ClusterScenario : Scenario
     /// <summary>Draws the spread of a new image: one, two or four PGs, or all.</summary>
     public uint NextSpread()
     {
-        if (!World.HasBands || !BeginsWithSums || !ClientFeatures.HasFlag(HelloFeatures.Bands)) { return 0; }
+        if (!World.HasBands || !BeginsWithSums) { return 0; }
         World.Spreads.Add((1U << World.Prng.Below(4)) % 8 * LeastSpread);
         return World.Spreads[^1];
     }
@@ -202,7 +199,6 @@ internal partial class ClusterScenario : Scenario
 
     public override void Run()
     {
-        Splitter?.ChooseVersions();
         Build();
         if (KeepsItsWord) { WatchForDamage(); }
         WatchRoomAndWaits();

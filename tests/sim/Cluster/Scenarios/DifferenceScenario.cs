@@ -13,21 +13,16 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 /// <summary>One replica after the other is made to hold wrong contents that match their checksums
 /// (<see cref="WrongCopy"/>). First under load, at an OSD that only follows: what the repair does meets writes of the
 /// same blocks. Then without clients, at any OSD, leaders among them, while others die and come back. Each time a scrub
-/// must make all replicas the same, with the contents that clients wrote. In some seeds one OSD is of the version
-/// before, and nothing is repaired until it has been upgraded.</summary>
+/// must make all replicas the same, with the contents that clients wrote.</summary>
 internal sealed class DifferenceScenario : ClusterScenario
 {
     private readonly OsdNode _follower;
-    private readonly OsdNode? _old;
     private bool _isOver;
     private int _made;
 
     public DifferenceScenario(SimWorld world) : base(world, Shape)
     {
         _follower = Osds[world.Prng.Below(Osds.Count)];
-        if (world.Prng.Below(3) > 0) { return; }
-        _old = Osds[world.Prng.Below(Osds.Count)];
-        _old.Features = AnnouncedFeatures.OfOsd & ~HelloFeatures.Rewrites;
     }
 
     /// <summary>A difference counts only when the object keeps still for two marks: so clients rest, and then all of
@@ -53,7 +48,7 @@ internal sealed class DifferenceScenario : ClusterScenario
     {
         World.RunFor(4 * Units.NanosPerSecond); // each PG is led by whom the map wants
         MakeWrongSoon();
-        if (_old is null) { RewriteSoon(); }
+        RewriteSoon();
         World.RunFor(Draw.TroubleNanos);
         _isOver = true;
     }
@@ -114,7 +109,6 @@ internal sealed class DifferenceScenario : ClusterScenario
     protected override void Settle()
     {
         EndWork();
-        if (_old is not null) { RequirePatience(_old); }
         RequireRepair();
         for (int round = 0; round < 3; round++)
         {
@@ -161,19 +155,5 @@ internal sealed class DifferenceScenario : ClusterScenario
                     $"osd.{shard.Identity.Id.Value} still says that replicas of pg {pg.Id} differ");
             }
         }
-    }
-
-    /// <summary>Nobody is given an entry that he does not know.</summary>
-    private void RequirePatience(OsdNode old)
-    {
-        ScrubAll();
-        long repaired = 0;
-        foreach (OsdShard shard in Shards()) { repaired += shard.Counters.RepairedDifferences; }
-        Require(Osds.Count > Draw.Replicas || repaired == 0,
-            $"replicas were brought in line by entries that {old.Host.Name} does not know");
-        Note(old.Host, "upgraded");
-        old.Host.Kill();
-        old.Features = AnnouncedFeatures.OfOsd;
-        old.Start();
     }
 }

@@ -209,7 +209,6 @@ internal sealed class HalvesScenario(SimWorld world) : ClusterScenario(world, dr
             {
                 Image = _admin.Map.Images.First().Id.Value,
                 Instance = UuidBytes.ToBytes(ClientOptions().Instance),
-                MoreFeatures = (ulong)(HelloFeatures.Splits | HelloFeatures.Bands),
             },
         });
         Require(reply?.Status is ControlStatus.StatusWrongState, $"a plain open has taken a used image: {reply}");

@@ -17,18 +17,6 @@ namespace Fastblock.Tests.Unit.Mon.Backups;
 public sealed class BackupSetupTests : SeriesFixture
 {
     [Fact]
-    public void The_first_repository_needs_upgraded_servers_and_keeps_older_ones_out()
-    {
-        HelloFeatures old = AnnouncedFeatures.OfOsd & ~HelloFeatures.Sites;
-        MonFixture mixed = new MonFixture { OsdFeatures = old }.WithOsds(3).WithPool();
-        Refused(mixed.Do(NewRepo("vault")), StatusWrongState, "osd.0 is not known to have this version");
-        Assert.Contains("repositories of backups",
-            Mon.Do(new() { OsdBoot = new(MonFixture.BootOf(0)) { Features = (ulong)old } }).Text,
-            StringComparison.Ordinal);
-        Assert.Equal(HelloFeatures.None, Image(A).ClientsNeed);
-    }
-
-    [Fact]
     public void A_repository_has_one_name_and_its_secret_one_place()
     {
         Refused(Mon.Do(NewRepo("second", uuid: "vault")), StatusExists, "as vault");

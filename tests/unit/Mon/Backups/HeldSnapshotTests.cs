@@ -234,7 +234,7 @@ public sealed class HeldSnapshotTests : SeriesFixture
         Tend(Hour);
         JobOrder job = Next();
         ulong snapshot = Take(SnapshotOf(job));
-        Store(changes => changes.DoubtSnapshots(Image(A).Pool, allMonsKnow: true));
+        Store(changes => changes.DoubtSnapshots(Image(A).Pool));
         Refused(Done(job, snapshot), StatusWrongState, "a recovery");
         job = Next();
         Assert.Equal((null, 0), (job.Series.Base, job.Series.Waiting.Count));

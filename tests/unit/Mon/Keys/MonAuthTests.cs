@@ -188,9 +188,9 @@ public sealed class MonAuthTests
     public void An_old_cluster_gets_an_authority_when_it_is_enabled_and_keeps_it()
     {
         Assert.Equal(ControlStatus.StatusWrongState, Add("vm1", 1, grants: Write("vol")).Status);
-        _mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.KeyRecords);
+        _mon.Facts.AllMonsKeepKeys = () => false;
         Assert.Contains("not every monitor", Mode(AuthMode.AuthOptional).Text, StringComparison.Ordinal);
-        _mon.Facts.AllMonsHave = _ => true;
+        _mon.Facts.AllMonsKeepKeys = () => true;
         ControlReply enabled = Mode(AuthMode.AuthOptional);
         Assert.Equal(ControlStatus.StatusOk, enabled.Status);
         Assert.Equal(32, enabled.AuthResult.Authority.Length);

@@ -51,23 +51,8 @@ public sealed class RequestRulesTests
         foreach ((string name, ControlRequest request, RequestRule rule) in All())
         {
             if (request.MonRecover is not null) { continue; } // it waits for OSDs, so MapRecovery has it
-            Assert.True(rule.By is AnsweredBy.Leader != UnknownRequest.Is(_mon.Do(request)),
+            Assert.True(rule.By is AnsweredBy.Leader != IsUnknown(_mon.Do(request)),
                 $"RequestRules and RequestDispatcher disagree about {name}");
-        }
-    }
-
-    [Fact]
-    public void A_request_is_refused_while_a_monitor_lacks_what_it_needs()
-    {
-        foreach ((_, ControlRequest request, RequestRule rule) in
-            All().Where(one => one.Rule.MonsNeed is not HelloFeatures.None))
-        {
-            _mon.Facts.AllMonsHave = needed => (needed & rule.MonsNeed) == 0;
-            _mon.Facts.KnowsMons = false;
-            Assert.Equal(ControlStatus.StatusAgain, _mon.Do(request).Status);
-            _mon.Facts.KnowsMons = true;
-            Assert.StartsWith("not every monitor is known to have", _mon.Do(request).Text, StringComparison.Ordinal);
-            Assert.Equal(rule.MonsNeed, rule.MonsNeed & AnnouncedFeatures.OfMon);
         }
     }
 
@@ -77,8 +62,8 @@ public sealed class RequestRulesTests
         ControlReply released = ControlCodec.Reply(ControlStatus.StatusInvalid,
             "this monitor does not know the command: it may be older than the program");
         Assert.Equal(released, _mon.Do(new ControlRequest()));
-        Assert.True(UnknownRequest.Is(released));
-        Assert.False(UnknownRequest.Is(_mon.Do(new ControlRequest { PoolCreate = new PoolCreateRequest() })));
+        Assert.True(IsUnknown(released));
+        Assert.False(IsUnknown(_mon.Do(new ControlRequest { PoolCreate = new PoolCreateRequest() })));
     }
 
     [Fact]
@@ -103,4 +88,6 @@ public sealed class RequestRulesTests
         GeneratedParts.CheckPart(RepositoryFiles.PathOf("docs/internals/wire-protocol-control.md"), "requests",
             $"{text}```\n");
     }
+
+    private static bool IsUnknown(ControlReply reply) => !ReferenceEquals(UnknownRequest.Explain(reply), reply);
 }

@@ -41,7 +41,7 @@ public sealed class WatcherRightsTests : IControlService
         MapView.Of(new ClientInfo { Name = "vm1", Grants = grants });
 
     private Watcher Watch(MapView view, ulong id = 1, WatchRequest? request = null) =>
-        new(_session, id, 0, 0, new WatchScope(request ?? new WatchRequest(), view, AnnouncedFeatures.OfClient));
+        new(_session, id, 0, 0, new WatchScope(request ?? new WatchRequest(), view));
 
     /// <summary>Sends everything, and applies it to the mirror.</summary>
     private List<MapChange> Pump(Watcher watcher)

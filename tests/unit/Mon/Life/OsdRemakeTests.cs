@@ -122,13 +122,10 @@ public sealed class OsdRemakeTests
     }
 
     [Fact]
-    public void The_weight_follows_each_growth_once_and_waits_for_older_monitors()
+    public void The_weight_follows_each_growth_once()
     {
         Begin(3);
         _ = Mon.Do(new() { OsdReweight = new() { Id = 0, Weight = 100 } });
-        Mon.Facts.AllMonsHave = _ => false;
-        Assert.Equal(100ul, Boot(2 * Units.GiB));
-        Mon.Facts.AllMonsHave = _ => true;
         Assert.Equal((200ul, 200ul, 300ul), (Boot(2 * Units.GiB), Boot(2 * Units.GiB), Boot(3 * Units.GiB)));
         Assert.InRange(Boot(long.MaxValue), 300ul, ClusterLimits.MaxWeight);
 

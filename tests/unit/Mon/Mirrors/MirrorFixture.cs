@@ -53,7 +53,6 @@ public abstract class MirrorFixture : SeriesFixture
             TakeOver = true,
             Finishes = true,
             StandbyTurn = turn,
-            MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
         },
     });
 

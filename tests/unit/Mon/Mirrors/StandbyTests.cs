@@ -42,7 +42,6 @@ public sealed class StandbyTests : MirrorFixture
             OfGroup(Series.Group, "mine"),
         ];
         Assert.All(all, request => Refused(Mon.Do(request), StatusWrongState, "vol/m1 is the standby of a mirror"));
-        Assert.True(Image(id).ClientsNeed.HasFlag(HelloFeatures.Sites));
 
         Ok(Mon.Do(new() { ImageRenew = new() { Image = id, Instance = Command, Snapshot = Series.Base.Id } }));
         AncestorRecord parent = new() { Image = id, Snapshot = Series.Base.Id };

@@ -35,14 +35,6 @@ public sealed class PoolSetTests
     }
 
     [Fact]
-    public void A_pool_shrinks_only_when_all_monitors_know_how()
-    {
-        RoomWorld world = new([1000, 1000, 1000]);
-        world.Mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.DeviceClasses);
-        Assert.Equal(StatusWrongState, Set(world, new() { Replicas = 1, AllowLessSafety = true }).Status);
-    }
-
-    [Fact]
     public void A_pool_of_osds_becomes_one_of_hosts_as_health_says()
     {
         RoomWorld world = new([.. Enumerable.Repeat(1000L, 9)], perHost: 3, isByHost: false) { PgSize = _ => 10 };
@@ -113,9 +105,6 @@ public sealed class PoolSetTests
         Assert.Contains("of class nvme", Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Text,
             StringComparison.Ordinal);
         Classify("nvme", 0, 1, 2, 3);
-        world.Mon.Facts.AllMonsHave = needed => !needed.HasFlag(HelloFeatures.DeviceClasses);
-        Assert.Equal(StatusWrongState, Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Status);
-        world.Mon.Facts.AllMonsHave = _ => true;
         Assert.Equal(StatusOk, Set(world, new() { SetClass = true, DeviceClass = "nvme" }).Status);
         world.Settle();
         Assert.Equal([24, 24, 24, 24, 0, 0], Used());

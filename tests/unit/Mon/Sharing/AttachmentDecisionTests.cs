@@ -158,7 +158,6 @@ public sealed class AttachmentDecisionTests : SnapFixture
             Image = A,
             Instance = OwnerOf(++_clients),
             Host = host,
-            MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
             Attachment = attachment,
             Shares = shares,
         },

@@ -76,7 +76,7 @@ public sealed class CloneDecisionTests : SnapFixture
         Assert.Equal(StatusAgain, Flatten(x).Status);
         Owner(x, GateStep.Raised);
         MonChanges changes = new(Mon.Store);
-        changes.DoubtSnapshots(Image(x).Pool, allMonsKnow: true);
+        changes.DoubtSnapshots(Image(x).Pool);
         Mon.Apply(changes);
         Refused(Mon.Do(new() { ImageFlatten = new() { Image = x, Began = began } }), StatusWrongState, "repeat");
         Ok(Flatten(x));
@@ -147,7 +147,7 @@ public sealed class CloneDecisionTests : SnapFixture
         Ok(Flatten(x));
         _ = Take("flat", x);
         MonChanges changes = new(Mon.Store);
-        changes.DoubtSnapshots(Image(A).Pool, allMonsKnow: true);
+        changes.DoubtSnapshots(Image(A).Pool);
         Mon.Apply(changes);
         Assert.Equal([true, false], Ok(Mon.Do(new() { SnapshotList = new() { Image = x } })).SnapshotListResult
             .Snapshots.Select(one => one.UnsafeBase));
@@ -159,7 +159,7 @@ public sealed class CloneDecisionTests : SnapFixture
         for (int recovery = 0; recovery < 2; recovery++)
         {
             MonChanges changes = new(Mon.Store);
-            changes.DoubtSnapshots(Image(A).Pool, allMonsKnow: true);
+            changes.DoubtSnapshots(Image(A).Pool);
             Mon.Apply(changes);
             Refused(Clone($"x{recovery}", A, _gold), StatusWrongState, "snap trust");
             SnapshotStatus ofOlderMonitor = new(List().Snapshots[0]) { MarkedAt = 0 };

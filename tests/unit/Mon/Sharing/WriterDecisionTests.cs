@@ -128,7 +128,6 @@ public sealed class WriterDecisionTests : SnapFixture
             Instance = OwnerOf(10 + host),
             Host = $"h{host}",
             Description = $"on h{host}",
-            MoreFeatures = (ulong)AnnouncedFeatures.OfClient,
             Shares = true,
             Ban = ban,
             Process = process,

@@ -121,32 +121,17 @@ public sealed class ImageStateTests : SnapFixture
         Assert.Empty(Of(A).Live);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void An_older_client_loses_the_records_that_it_would_misread(bool hasKey)
-    {
-        Ok(Own(A));
-        As("vm", AuthLevel.Manage);
-        ulong before = Mon.Store.Revision;
-        Ok(Progress(Mark));
-        Ok(Mon.Do(new() { Trash = new() { Image = B, Change = TrashChange.Move } }));
-        MapView view = hasKey ? Mon.Commands.Access.ViewOf(Mon.Caller) : MapView.All;
-        Assert.Equal([true, true], Sent(before, view, HelloFeatures.EncryptedImages).Select(entry => entry.Deleted));
-        Assert.Equal([false, false], Sent(before, view, AnnouncedFeatures.OfClient).Select(entry => entry.Deleted));
-    }
-
     [Fact]
     public void Only_nodes_watch_the_records_of_snapshots()
     {
         _ = Take("s");
-        Assert.Contains(Sent(0, MapView.OfNodes, AnnouncedFeatures.OfClient), entry => MapKeys.IsSnap(entry.Key));
-        Assert.DoesNotContain(Sent(0, MapView.All, AnnouncedFeatures.OfClient), entry => MapKeys.IsSnap(entry.Key));
+        Assert.Contains(Sent(0, MapView.OfNodes), entry => MapKeys.IsSnap(entry.Key));
+        Assert.DoesNotContain(Sent(0, MapView.All), entry => MapKeys.IsSnap(entry.Key));
     }
 
-    private MapEntry[] Sent(ulong since, MapView view, HelloFeatures features)
+    private MapEntry[] Sent(ulong since, MapView view)
     {
-        WatchScope scope = new(new WatchRequest { Prefixes = { MapKeys.Prefix, MapKeys.SnapPrefix } }, view, features);
+        WatchScope scope = new(new WatchRequest { Prefixes = { MapKeys.Prefix, MapKeys.SnapPrefix } }, view);
         return [.. ControlPush.Parser.ParseFrom(new MapEncoder(Mon.Store).ChangeSince(since, scope).PartAt(0, out _))
             .MapChange.Entries];
     }

@@ -128,19 +128,6 @@ public sealed class LabelTests : SnapFixture
     }
 
     [Fact]
-    public void Only_the_first_label_needs_all_monitors()
-    {
-        (Mon.Facts.KnowsMons, Mon.Facts.AllMonsHave) = (true, _ => false);
-        Assert.Equal((ErrorCode.UpgradeNeeded, ErrorCode.UpgradeNeeded), (Label(A).Code, Make(Wish()).Code));
-        Mon.Facts.AllMonsHave = _ => true;
-        Ok(Label(A));
-        Mon.Facts.AllMonsHave = _ => false;
-        Ok(Make(Wish()));
-        Assert.Equal(ErrorCode.UpgradeNeeded, Make(new(Wish("m")) { Writers = 2 }).Code);
-        Assert.Equal(ErrorCode.UpgradeNeeded, Make(new(Wish("m")) { Cipher = 1 }).Code);
-    }
-
-    [Fact]
     public void A_key_reaches_only_the_labels_of_its_images()
     {
         Array.ForEach([A, B], image => Ok(Label(image)));

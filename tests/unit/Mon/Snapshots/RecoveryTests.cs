@@ -21,7 +21,7 @@ public sealed class RecoveryTests : SnapFixture
         Pass(5000);
         _ = Mon.Tick();
         Ok(Mon.Do(new() { OsdNew = MonFixture.NewOsd(3, "h3") }));
-        Ok(Mon.Do(new() { OsdBoot = new(MonFixture.BootOf(3)) { Features = (ulong)AnnouncedFeatures.OfOsd } }));
+        Ok(Mon.Do(new() { OsdBoot = MonFixture.BootOf(3) }));
         for (uint osd = 0; osd < 3; osd++)
         {
             Assert.False(List().Snapshots[0].UnsafeBase);
@@ -43,7 +43,7 @@ public sealed class RecoveryTests : SnapFixture
         level.Put(MapKeys.Cluster, cluster.ToBytes());
         Mon.Apply(level);
         MonChanges changes = new(Mon.Store);
-        changes.DoubtSnapshots(Image(A).Pool, allMonsKnow);
+        changes.DoubtSnapshots(Image(A).Pool);
         Assert.Equal(allMonsKnow || hasOwnLevel, changes.Has(MapKeys.Pool(Image(A).Pool)));
     }
 

@@ -82,11 +82,10 @@ public sealed class RoundTests : SnapFixture
     [Theory]
     [InlineData("stopped")]
     [InlineData("dead")]
-    [InlineData("older")]
     [InlineData("unclean")]
     public void Leaders_are_the_gates_without_a_good_owner_and_no_client_is_fenced(string owner)
     {
-        Ok(Own(A, isNew: owner != "older"));
+        Ok(Own(A));
         if (owner == "unclean") { Release(A, isClean: false); }
         if (owner == "dead") { Pass(Minute); }
         ImageInfo before = Image(A);
@@ -258,7 +257,7 @@ public sealed class RoundTests : SnapFixture
 
     private ControlRequest BeginWithLeaders()
     {
-        Ok(Own(A, isNew: false));
+        OwnAndDie(A);
         return Begin(Create("s", A));
     }
 }

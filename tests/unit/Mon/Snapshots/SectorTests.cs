@@ -49,7 +49,7 @@ public sealed class SectorTests : SnapFixture
 
         string[] KeysFor(uint level)
         {
-            WatchScope scope = new(new WatchRequest(), MapView.All, AnnouncedFeatures.OfClient, level);
+            WatchScope scope = new(new WatchRequest(), MapView.All, level);
             ControlPush push = ControlPush.Parser.ParseFrom(maps.ChangeSince(0, scope).PartAt(0, out _));
             return [.. push.MapChange.Entries.Select(entry => entry.Key)];
         }

@@ -18,11 +18,11 @@ public abstract class SnapFixture
     private protected const ulong A = 1, B = 2, C = 3;
     private protected const long Minute = 60_000, Hour = 60 * Minute, Day = 24 * Hour;
 
-    private protected SnapFixture(bool areOsdsNew = true)
+    private protected SnapFixture()
     {
         Mon.WallMillis = 20_000 * Day; // a Friday
         foreach (string name in (string[])["a", "b", "c"]) { Ok(Mon.CreateImage(name)); }
-        for (uint osd = 0; osd < 3 && areOsdsNew; osd++) { Report(osd); }
+        for (uint osd = 0; osd < 3; osd++) { Report(osd); }
         _ = Mon.Tick();
     }
 
@@ -61,12 +61,7 @@ public abstract class SnapFixture
 
     private protected ImageSnapshots Of(ulong id) => Image(id).Snapshots;
 
-    private protected void Report(uint osd, bool isNew = true, bool writesOnce = true)
-    {
-        OsdHeartbeatRequest beat = Mon.HeartbeatOf(osd);
-        (beat.Features, beat.WritesOnce) = (isNew ? (ulong)AnnouncedFeatures.OfOsd : 0, writesOnce);
-        Ok(Mon.Do(new() { OsdHeartbeat = beat }));
-    }
+    private protected void Report(uint osd) => Ok(Mon.Do(new() { OsdHeartbeat = Mon.HeartbeatOf(osd) }));
 
     private protected void Pass(long millis) =>
         (Mon.Now, Mon.WallMillis) = (Mon.Now + (millis * Units.NanosPerMilli), Mon.WallMillis + millis);
@@ -94,16 +89,23 @@ public abstract class SnapFixture
 
     private protected ulong Take(string name, ulong image = A) => Take(Create(name, image));
 
-    private protected ControlReply Own(ulong image, bool isNew = true, bool finishes = false) => Mon.Do(new()
+    private protected ControlReply Own(ulong image, bool finishes = false) => Mon.Do(new()
     {
         ImageAcquire = new()
         {
             Image = image,
             Instance = OwnerOf(image),
-            MoreFeatures = isNew ? (ulong)AnnouncedFeatures.OfClient : 0,
             Finishes = finishes,
         },
     });
+
+    /// <summary>Gives the image an owner that has not closed it, so that the leaders of its PGs are the gates.
+    /// </summary>
+    private protected void OwnAndDie(ulong image)
+    {
+        Ok(Own(image));
+        Release(image, isClean: false);
+    }
 
     private protected void Release(ulong image, bool isClean) => Ok(Mon.Do(new()
     {

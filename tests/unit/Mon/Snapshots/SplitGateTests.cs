@@ -10,7 +10,7 @@ namespace Fastblock.Tests.Unit.Mon.Snapshots;
 /// <summary>Rounds whose gates are leaders, while PG 0 of eight splits.</summary>
 public sealed class SplitGateTests : SnapFixture
 {
-    public SplitGateTests() => Ok(Own(A, isNew: false));
+    public SplitGateTests() => OwnAndDie(A);
 
     private bool AreSplitsHeld => Mon.Facts.GatedPools.Has(Image(A).Pool, Mon.Now);
 

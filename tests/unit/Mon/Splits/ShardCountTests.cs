@@ -13,33 +13,6 @@ namespace Fastblock.Tests.Unit.Mon.Splits;
 public sealed class ShardCountTests : SplitFixture
 {
     [Fact]
-    public void Another_number_waits_for_older_OSDs()
-    {
-        Mon.OsdFeatures = 0;
-        Mon.WithOsds(3).WithPool();
-        Assert.Contains("osd.0", Make(4, drops: true).Text);
-        Assert.Equal("", Make(2).Text);
-        Assert.False(Mon.Map.Cluster!.Has(ClusterFlag.Splits));
-    }
-
-    [Fact]
-    public void A_held_pool_stays_as_it_is_without_consent()
-    {
-        Mon.WithOsds(3).WithPool();
-        MonChanges changes = new(Mon.Store);
-        changes.Put(Pool with { IsHeld = true });
-        Mon.Apply(changes);
-        Assert.Contains("--drop-old-clients", Make(4).Text);
-        Assert.Contains("--drop-old-clients", SetDefault(4).Text);
-        Assert.Equal("", Make(4, drops: true, onlyChecks: true).Text);
-        Add(2);
-        Assert.True(Pool is { IsHeld: true, NeedsSplits: false, Deals: null });
-        Assert.Equal("", Make(4, drops: true).Text);
-        Assert.True(Pool is { IsHeld: false, NeedsSplits: true, Deals: not null });
-        Assert.True(Mon.Map.Cluster!.Has(ClusterFlag.Splits));
-    }
-
-    [Fact]
     public void A_new_default_moves_no_replica()
     {
         Mon.WithOsds(3).WithPool();
@@ -99,17 +72,16 @@ public sealed class ShardCountTests : SplitFixture
 
     private ControlReply SetDefault(uint shards) => Mon.Do(new() { DefaultShards = new() { Shards = shards } });
 
-    private ControlReply Make(uint shards, bool drops = false, bool onlyChecks = false)
+    private ControlReply Make(uint shards)
     {
         OsdNewRequest request = MonFixture.NewOsd((uint)Mon.Map.OsdCount, $"h{Mon.Map.OsdCount}");
-        (request.Shards, request.DropOldClients, request.CheckOnly) = (shards, drops, onlyChecks);
+        request.Shards = shards;
         return Mon.Do(new() { OsdNew = request });
     }
 
     private void Add(uint shards)
     {
         OsdBootRequest boot = MonFixture.BootOf(Make(shards).OsdNewResult.Id, shards);
-        boot.Features = (ulong)Mon.OsdFeatures;
         Assert.Equal("", Mon.Do(new() { OsdBoot = boot }).Text);
     }
 

@@ -8,10 +8,10 @@ using Xunit;
 
 namespace Fastblock.Tests.Unit.Mon.Splits;
 
-/// <summary>Monitors with played OSDs that know splits.</summary>
+/// <summary>Monitors with played OSDs.</summary>
 public abstract class SplitFixture
 {
-    internal MonFixture Mon { get; } = new() { OsdFeatures = HelloFeatures.Splits };
+    internal MonFixture Mon { get; } = new();
 
     internal PoolInfo Pool => Mon.Map.Pools.First();
 

@@ -97,7 +97,7 @@ public sealed class SplitRecoveryTests : SplitFixture
         PgStat child = new() { Pg = new PgId(Pool.Id, 1).Value, Incarnation = 77, Durable = true };
         Report(change: beat => beat.Pgs.Add(child));
         Wait();
-        Assert.Equal((77UL, 2, true), (Pg(1).Incarnation, Pool.PgCount, Pool.NeedsSplits));
+        Assert.Equal((77UL, 2), (Pg(1).Incarnation, Pool.PgCount));
     }
 
     private void Survive(int pgs) => Mon.Do(new()

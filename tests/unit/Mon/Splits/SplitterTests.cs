@@ -185,7 +185,6 @@ public sealed class SplitterTests : SplitFixture
     {
         Mon.WithOsds(3).WithPool(pgs: 1);
         Begin(2);
-        Mon.OsdFeatures |= HelloFeatures.Snapshots;
         Report(forked: []);
         Mon.Do(new() { PoolQuota = new() { Name = "vol", MaxUsedBytes = Mon.PgBytes } });
         foreach (bool isFull in (bool[])[true, false])
@@ -224,14 +223,14 @@ public sealed class SplitterTests : SplitFixture
     {
         Mon.WithOsds(3).WithPool(pgs: 8).WithOsds(6);
         Wait();
-        Assert.Equal((8, false), (Mon.Map.PgCount, Mon.Map.Cluster!.Has(ClusterFlag.Splits)));
+        Assert.Equal(8, Mon.Map.PgCount);
         Set(0);
         Stop(0);
         Wait();
         Assert.Equal(8, Mon.Map.PgCount);
         Mon.Do(new() { OsdBoot = MonFixture.BootOf(0) });
         Wait();
-        Assert.Equal((32, true), (Pool.PgCount, Pool.NeedsSplits));
+        Assert.Equal(32, Pool.PgCount);
     }
 
     [Theory]

@@ -48,7 +48,6 @@ public sealed class TenantNeighbourTests
         TenantWorld world = new(perMille: part);
         ulong image = Ok(world.Mon.CreateImage("silver", pool: "common")).ImageCreateResult.Id;
         ImageRenewRequest read = new() { Image = image, Instance = ProcessOf(default) };
-        read.Features = (ulong)AnnouncedFeatures.OfClient;
         _ = Ok(world.Ask("alice", new() { ImageRenew = read }));
         ImageProgressRequest mark = new()
         {
@@ -73,7 +72,7 @@ public sealed class TenantNeighbourTests
         _ = Ok(_world.AddKey("backups", AuthLevel.Read, ["alice", "bob"]));
         ImageInfo image = _world.Image(name);
         ImageRenewRequest read = new() { Image = image.Id.Value, Instance = ProcessOf(default) };
-        (read.Snapshot, read.Features) = (image.Snapshots.Taken, (ulong)AnnouncedFeatures.OfClient);
+        read.Snapshot = image.Snapshots.Taken;
         _ = Ok(_world.Ask(key, new() { ImageRenew = read }));
         ControlReply listed = _world.Ask("", new() { SnapshotList = new() { Image = image.Id.Value } });
         Assert.True(Assert.Single(listed.SnapshotListResult.Snapshots).Open);

@@ -31,12 +31,11 @@ internal sealed class TenantWorld
     /// <param name="perMille">The part of each; 0 = they are no tenants.</param>
     public TenantWorld(string other = "bob", uint perMille = 5)
     {
-        Mon = new MonFixture { OsdFeatures = AnnouncedFeatures.OfOsd }.WithOsds(3);
+        Mon = new MonFixture().WithOsds(3);
         (Mon.Events, Mon.WallMillis) = (new EventLog(Mon.Store), 20_000 * Day);
         Mon.Facts.MeasureStore = () => (0, 16 * Units.MiB);
         MonChanges changes = new(Mon.Store);
-        const ulong Flags = (ulong)ClusterFlag.Sums | (ulong)ClusterFlag.Snapshots;
-        changes.Put(MapKeys.Cluster, (Map.Cluster! with { Auth = AuthMode.AuthOptional, Flags = Flags }).ToBytes());
+        changes.Put(MapKeys.Cluster, (Map.Cluster! with { Auth = AuthMode.AuthOptional }).ToBytes());
         Mon.Apply(changes);
         _ = Mon.WithPool("alice", 2).WithPool(other, 2).WithPool("common", 2);
         Report();
@@ -177,7 +176,7 @@ internal sealed class TenantWorld
         _ = Ok(AddKey($"{name}-read", AuthLevel.Read, [name]));
         (PoolId pool, ulong disk) = (Pool(name).Id, Image($"{name}/disk").Id.Value);
         (ulong open, ulong gold) = (Image($"{name}/open").Id.Value, Image("common/gold").Id.Value);
-        (ByteString process, ulong features) = (ProcessOf(pool), (ulong)AnnouncedFeatures.OfClient);
+        ByteString process = ProcessOf(pool);
         ImageKeySlot slot = new() { Kind = ImageKeyKind.ImageKeyProgram, Wrapped = process };
         HostSecretRecord host = new() { Host = HostOf(name), Secret = Secret };
         ScheduleRecord plan = new() { Pool = pool.Value, EveryMs = Day, Keep = new() { Last = 2 } };
@@ -192,12 +191,12 @@ internal sealed class TenantWorld
             new() { SubsystemCreate = new() { Subsystem = $"{name}.empty" } },
             new() { HostSecret = new() { Subsystem = $"{name}.empty", Host = host } },
             new() { NamespaceAdd = new() { Subsystem = $"{name}.db", Pool = name, Image = "disk" } },
-            new() { ImageAcquire = new() { Image = open, Instance = process, MoreFeatures = features } },
+            new() { ImageAcquire = new() { Image = open, Instance = process } },
             new() { ImageAttach = new() { Image = gold, Host = "h", Machine = "m", Mode = AttachMode.ReadOnly } },
         ];
         foreach (ControlRequest request in all) { _ = Ok(Ask(name, request)); }
         _ = Ok(SetPart(name, perMille));
-        ImageRenewRequest read = new() { Image = gold, Instance = process, Description = name, Features = features };
+        ImageRenewRequest read = new() { Image = gold, Instance = process, Description = name };
         _ = Ok(Ask(name, new() { ImageRenew = read }));
     }
 }
