@@ -45,6 +45,7 @@ internal enum DataOp : byte
     /// refuses them, too. Needs no session. Only in a cluster with the level of 0.5.0.</summary>
     Withdraw = 12,
 
-    /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.</summary>
+    /// <summary>Asks which objects of the image hold data, from a given one on. The payload of the answer is a list.
+    /// </summary>
     ListObjects = 16,
 }

@@ -70,6 +70,8 @@ internal static class PoolCommand
             Description = "Confirm 2 replicas without monitors on three hosts.",
         };
         create.Options.Add(lessSafety);
+        Option<string?> bands = NewBandsOption();
+        create.Options.Add(bands);
         create.Options.Add(RepeatOptions.IfMissing);
         return create.Does(parsed =>
         {
@@ -82,6 +84,7 @@ internal static class PoolCommand
                 FailureDomain = ParseDomain(parsed.GetValue(domain)),
                 DeviceClass = ParseClass(parsed.GetValue(deviceClass)),
                 AllowLessSafety = parsed.GetValue(lessSafety),
+                Bands = ParseBands(parsed.GetValue(bands) ?? "on"),
             };
             Creation creation = new(parsed.GetValue(RepeatOptions.IfMissing));
             return ClusterSession.Run(parsed, session => CreateAsync(session, request, creation));
@@ -92,6 +95,19 @@ internal static class PoolCommand
     {
         Description = "Only OSDs of this device class hold the pool, as 'fastblock osd ls' shows it; any = all do.",
         HelpName = "nvme|ssd|hdd|any",
+    };
+
+    public static Option<string?> NewBandsOption() => new("--bands")
+    {
+        Description = "Limit each new image to as many PGs as suit its size. New pools do.",
+        HelpName = "on|off",
+    };
+
+    public static bool ParseBands(string text) => text switch
+    {
+        "on" => true,
+        "off" => false,
+        _ => throw new OperatorException(ExitCode.Usage, $"--bands '{text}': must be on or off"),
     };
 
     public static string ParseClass(string? text) => text is null or "any" ? "" : ImageSpec.ParseName(text, "class");

@@ -34,11 +34,7 @@ internal static class PoolSetCommand
             Description = "Split the PGs up to this power of two, for good; auto = whenever the pool needs more.",
             HelpName = "N|auto",
         };
-        Option<string?> bands = new("--bands")
-        {
-            Description = "Limit each new image to as many PGs as suit its size.",
-            HelpName = "on|off",
-        };
+        Option<string?> bands = PoolCommand.NewBandsOption();
         Option<bool> check = new("--check") { Description = "Only show how much would be copied." };
         Option<string?> grace = PeriodText.Option("--grace",
             "Time for which 'image rm' keeps images in the trash, such as 7d; 0 = it frees them at once.");
@@ -72,11 +68,7 @@ internal static class PoolSetCommand
                 Pgs = ParsePgs(parsed.GetValue(pgs)),
                 AutoPgs = parsed.GetValue(pgs) == "auto",
             };
-            if (parsed.GetValue(bands) is { } choice)
-            {
-                request.Bands = choice is "on" or "off" ? choice == "on"
-                    : throw new OperatorException(ExitCode.Usage, $"--bands '{choice}': must be on or off");
-            }
+            if (parsed.GetValue(bands) is { } choice) { request.Bands = PoolCommand.ParseBands(choice); }
             PoolKeepRequest keep = new() { Name = request.Name };
             if (PeriodText.Of(parsed, grace) is { } graceMillis) { keep.GraceMs = graceMillis; }
             if (PeriodText.Of(parsed, maxLock) is { } lockMillis) { keep.MaxLockMs = lockMillis; }

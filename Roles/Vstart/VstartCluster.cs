@@ -383,6 +383,7 @@ internal sealed class VstartCluster : IDisposable
         {
             PoolCreate = new PoolCreateRequest
             {
+                Bands = true,
                 Name = PoolName,
                 Replicas = (uint)_settings.Replicas,
                 AllowLessSafety = true,

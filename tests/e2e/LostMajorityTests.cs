@@ -89,7 +89,7 @@ public sealed class LostMajorityTests
         cluster.UntilClean();
         int leader = Pgs(cluster).Single().GetProperty("leader").GetInt32(), left = (leader + 1) % 3;
         Faults.Dead survivor = cluster.KillHard($"osd.{left}");
-        cluster.Cli("pool", "set", "vol", "--pgs", "2", "--force").Ok();
+        cluster.Cli("pool", "set", "vol", "--pgs", "2").Ok();
         Shell.Until("the split", () => Pgs(cluster).Count(pg => pg.GetProperty("state").GetString() != "forking") == 2);
         int[] lost = [leader, (leader + 2) % 3];
         _ = cluster.KillHard($"osd.{lost[0]}", $"osd.{lost[1]}");

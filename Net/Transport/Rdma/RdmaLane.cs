@@ -122,7 +122,7 @@ internal sealed partial class RdmaLane : IRdmaHandler
         RdmaPort port = RdmaPort.Of(endpoint.Device!, _lanes.Options);
         if (_port is null ? !port.TryAddLane(_owner.IsWithClient) : _port != port)
         {
-            Fail($"{endpoint.Device!.Name} has no room for a further connection");
+            Fail($"{endpoint.Device!.Name} has no capacity for a further connection");
             return;
         }
         _port = port;

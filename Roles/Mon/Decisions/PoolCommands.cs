@@ -51,7 +51,7 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
             DeviceClass = request.DeviceClass,
             CreatedMillis = wallMillis,
             HasAutoPgs = request.PgCount == 0,
-            HasBands = true,
+            HasBands = request.Bands,
         };
         if (WhyNot(facts, pool) is { } refusal) { return refusal; }
         if (replicas == 2 && WhyNoPairs(Map.Cluster!, request.AllowLessSafety) is { } unfit) { return unfit; }

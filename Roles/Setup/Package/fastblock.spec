@@ -39,17 +39,6 @@ if [ -S /run/udev/control ]; then
     [ "$1" = 1 ] || [ ! -d /dev/fastblock ] || udevadm trigger --action=change /dev/fastblock/*-* 2> /dev/null || :
 fi
 
-# Front ends of 0.2.0 may use keys and folders that belong to the user fastblock, so they keep that user.
-%triggerun -- fastblock < 0.3~
-for role in vhost nvmf; do
-    unit=/etc/systemd/system/fastblock-$role.service
-    [ ! -f $unit ] || continue # a drop-in would override the operator's own unit
-    mkdir -p $unit.d
-    printf '%%s\n' '[Service]' User=fastblock 'ExecStartPre=-+/bin/chown -fh fastblock /var/lib/fastblock/mons' \
-        > $unit.d/00-former-user.conf
-done
-if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
-
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     # Mapped devices would wait for their server for ever.

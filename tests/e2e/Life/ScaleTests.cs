@@ -19,14 +19,12 @@ public sealed class ScaleTests
         File.WriteAllBytes(file, data);
         Run("pool", "create", "many", "--pgs", "64", "--object-size", "64K", "--failure-domain", "osd");
         Run("image", "import", file, "many/older");
-        Run("pool", "set", "many", "--bands", "on");
         Run("image", "import", file, "many/banded", "--spread", "64");
         Run("snap", "create", "many/banded@s");
         Run("image", "clone", "many/banded@s", "many/clone", "--spread", "all");
         Run("image", "cp", "many/banded@s", "many/copy");
         Run("image", "export-diff", "many/banded@s", $"{cluster.Root}/s.diff");
         Run("image", "import-diff", $"{cluster.Root}/s.diff", "many/diff", "--spread", "256");
-        Assert.Contains("pool many get bands", cluster.Cli("events").Ok().Output, StringComparison.Ordinal);
         Run("pool", "set", "many", "--pgs", "128");
         Shell.Until("the splits", () => Array.Exists([.. Json("pool", "ls").EnumerateArray()],
             pool => pool.GetProperty("pgs").GetInt32() == 128));

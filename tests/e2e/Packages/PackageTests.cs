@@ -76,32 +76,9 @@ public sealed class PackageTests
         Assert.DoesNotMatch("systemctl.*start", scripts);
         Assert.Contains("/copyright", Shell.Run("rpm", [.. query, "--licensefiles"]).Ok().Output,
             StringComparison.Ordinal);
-        Assert.Matches(@"(?s)triggerun .* fastblock < 0\.3~.*'%s\\n'.*User=fastblock.*00-former-user\.conf.*reload",
-            Shell.Run("rpm", [.. query, "--triggers"]).Ok().Output);
         Assert.Matches(@"GLIBC_2\.\d+", Shell.Run("rpm", [.. query, "--requires"]).Ok().Output);
         Assert.Contains("COPY fastblock_7.8.9~rc1_", File.ReadAllText(PackageFiles.PathOf("Containerfile")),
             StringComparison.Ordinal);
-    }
-
-    [NeedsTheory("dpkg", "dpkg-deb", "systemd-sysusers", "readelf")]
-    [InlineData("", false)]
-    [InlineData("0.2.0", true)]
-    [InlineData("0.3.0~rc1", false)]
-    [InlineData("0.3.0", false)]
-    public void Front_ends_keep_their_user_after_an_upgrade_from_before_they_had_their_own(string former, bool keeps)
-    {
-        string root = TestPackages.NewFolder(), scripts = TestPackages.NewFolder();
-        _ = Shell.Run("dpkg-deb", "--control", PackageFiles.PathOf(PackageFiles.DebName), scripts).Ok();
-        _ = Shell.Run("cp", "-a", PackageFiles.Installed("/."), root).Ok();
-        string units = Directory.CreateDirectory($"{root}/etc/systemd/system").FullName;
-        File.WriteAllText($"{units}/fastblock-vhost.service", "[Service]\nUser=mine\n");
-        _ = Shell.Run("env", $"DPKG_ROOT={root}", $"{scripts}/postinst", "configure", former).Ok();
-        Assert.False(Directory.Exists($"{units}/fastblock-vhost.service.d"));
-        string dropIn = $"{units}/fastblock-nvmf.service.d/00-former-user.conf";
-        Assert.Equal(keeps, File.Exists(dropIn));
-        if (keeps) { Assert.Matches("\nUser=fastblock\n.*chown -fh fastblock .*/mons\n", File.ReadAllText(dropIn)); }
-        _ = Shell.Run("env", $"DPKG_ROOT={root}", $"{scripts}/postrm", "purge").Ok();
-        Assert.False(File.Exists(dropIn));
     }
 
     [NeedsTheory("readelf")]

@@ -30,13 +30,15 @@ public sealed class BandMonitorTests
         Assert.Equal(strands, Band.Of(Create(_mon, "a", mib)).Strands);
 
     [Fact]
-    public void Older_clients_and_pools_without_bands_get_wide_images_and_ids_ascend()
+    public void A_pool_without_bands_gets_wide_images_and_ids_ascend()
     {
-        ImageId early = new(_mon.CreateImage("early").ImageCreateResult.Id), banded = Create(_mon, "banded");
-        ImageId older = new(_mon.CreateImage("older").ImageCreateResult.Id);
         _ = SetBands(_mon, false);
-        ImageId[] ids = [early, banded, older, Create(_mon, "off"), Create(_mon, "asked", spread: 128)];
-        Assert.Equal([15, 6, 15, 15, 7], ids.Select(id => Band.Of(id).Bits));
+        ImageId early = Create(_mon, "early");
+        _ = SetBands(_mon, true);
+        ImageId banded = Create(_mon, "banded");
+        _ = SetBands(_mon, false);
+        ImageId[] ids = [early, banded, Create(_mon, "off"), Create(_mon, "asked", spread: 128)];
+        Assert.Equal([15, 6, 15, 7], ids.Select(id => Band.Of(id).Bits));
         Assert.Equal(ids, ids.OrderBy(id => id.Value));
         Assert.Equal(1UL, early.Value);
     }
@@ -47,14 +49,6 @@ public sealed class BandMonitorTests
     [InlineData(65_536)]
     public void A_wrong_spread_is_refused(uint spread) =>
         Assert.Equal(ControlStatus.StatusInvalid, _mon.Do(Request("a", 1, spread)).Status);
-
-    [Fact]
-    public void A_cluster_that_admits_older_servers_gets_no_bands()
-    {
-        MonFixture old = new MonFixture().WithOsds(3).WithPool();
-        Assert.Equal(ErrorCode.UpgradeNeeded, SetBands(old, true).Code);
-        Assert.Equal(ErrorCode.UpgradeNeeded, old.Do(Request("a", 1, spread: 64)).Code);
-    }
 
     [Fact]
     public void Two_copies_of_a_store_jump_to_different_ids() =>
@@ -133,13 +127,22 @@ public sealed class BandMonitorTests
     [Fact]
     public void Bands_are_proposed_for_many_images()
     {
+        _ = SetBands(_mon, false);
         for (int i = 0; i < BandHealth.ManyImages; i++) { _ = _mon.CreateImage($"i{i}"); }
+        _ = SetBands(_mon, true);
         Assert.False(_mon.HasHealth("POOL_WITHOUT_BANDS"));
         _ = SetBands(_mon, false);
         Assert.True(_mon.HasHealth("POOL_WITHOUT_BANDS"));
     }
 
-    private static MonFixture Make(ulong seed) => new MonFixture(seed: seed).WithOsds(3).WithPool(pgs: 256);
+    private static MonFixture Make(ulong seed)
+    {
+        MonFixture mon = new MonFixture(seed: seed).WithOsds(3);
+        _ = mon.Do(new() { PoolCreate = new() { Name = "vol", PgCount = 256, Bands = true } });
+        mon.ReportAll();
+        _ = mon.Tick();
+        return mon;
+    }
 
     private static ControlReply SetBands(MonFixture mon, bool isOn) =>
         mon.Do(new() { PoolSet = new() { Name = "vol", Bands = isOn } });

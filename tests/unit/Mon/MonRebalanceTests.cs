@@ -299,12 +299,8 @@ public sealed class MonRebalanceTests
     }
 
     /// <summary>The leader tells no configuration. One that can confirm has not seen the record yet.</summary>
-    [Theory]
-    [InlineData("", false)]
-    [InlineData("0.3.0", false)]
-    [InlineData("0.4.0", true)]
-    public void Members_that_a_leaderless_replica_told_wait_only_for_a_leader_that_can_confirm(string version,
-        bool waits)
+    [Fact]
+    public void Members_that_a_leaderless_replica_told_wait_for_a_leader_to_confirm_them()
     {
         MonFixture mon = new MonFixture().WithOsds(4).WithPool(pgs: 8);
         Settle(mon);
@@ -331,10 +327,9 @@ public sealed class MonRebalanceTests
         Assert.Equal((true, 500UL), (Pg(mon, pg.Id).IsUnconfirmed, Pg(mon, pg.Id).Reported!.Index));
 
         OsdHeartbeatRequest leads = mon.HeartbeatOf(leader, one => MonFixture.Stat(one, leader));
-        leads.Version = version;
         mon.Do(new ControlRequest { OsdHeartbeat = leads });
         mon.Tick();
-        Assert.Equal((waits, 500UL), (Pg(mon, pg.Id).IsUnconfirmed, Pg(mon, pg.Id).Reported!.Index));
+        Assert.Equal((true, 500UL), (Pg(mon, pg.Id).IsUnconfirmed, Pg(mon, pg.Id).Reported!.Index));
     }
 
     [Fact]

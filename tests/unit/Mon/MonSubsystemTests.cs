@@ -398,21 +398,4 @@ public sealed class MonSubsystemTests
         Assert.InRange(allowed, 300, 999);
         Assert.InRange(Db.ToBytes().Length, 30_000, ClusterLimits.MaxSubsystemBytes);
     }
-
-    /// <summary>A newer monitor has led, and has written fields that this version does not know.</summary>
-    [Fact]
-    public void Fields_of_a_newer_version_stay()
-    {
-        _ = _mon.CreateImage();
-        _ = Create();
-        _ = Add("demo");
-        byte[] unknown = [0xE2, 0x5D, 3, 1, 2, 3]; // field 1500, bytes
-        string key = MapKeys.Subsystem(Db.Nqn);
-        Assert.True(_mon.Store.TryGet(key, out StoreValue value));
-        Assert.True(_mon.Store.TryLoad(key, value with { Bytes = [.. value.Bytes, .. unknown] }));
-        _ = ChangeHost(Host);
-        Assert.True(_mon.Store.TryGet(key, out value));
-        Assert.True(value.Bytes.AsSpan().EndsWith(unknown));
-        Assert.True(Db.Admits(Host));
-    }
 }

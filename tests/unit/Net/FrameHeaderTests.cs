@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net;
 using Fastblock.Net.Transport;
 using Xunit;
 
@@ -68,7 +69,7 @@ public sealed class FrameHeaderTests
             NodeId = 0x01020304,
             Shard = 0x0506,
             FromShard = 2,
-            Features = (HelloFeatures)0x1112131415161718,
+            Features = (HelloFeatures)(Previous.OsdFeatures | (1UL << 60) | 2),
             Level = 0x21222324,
             Cluster = new Guid("00112233-4455-6677-8899-aabbccddeeff"),
             Instance = new Guid("f0e1d2c3-b4a5-9687-7869-5a4b3c2d1e0f"),
@@ -77,7 +78,7 @@ public sealed class FrameHeaderTests
         byte[] body = new byte[HelloCodec.SizeBytes];
         HelloCodec.Write(body, in hello);
         Assert.Equal(
-            "0100020004030201" + "0605030024232221" + "1817161514131211" + "0000000000000000"
+            "0100020004030201" + "0605030024232221" + "FE51002207000110" + "0000000000000000"
             + "00112233445566778899AABBCCDDEEFF" + "F0E1D2C3B4A5968778695A4B3C2D1E0F" + new string('0', 48)
             + "A0A1A2A3A4A5A6A7A8A9AAABACADAEAF", Convert.ToHexString(body));
         Assert.True(HelloCodec.TryRead(body, out Hello read));

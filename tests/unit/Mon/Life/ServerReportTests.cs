@@ -20,6 +20,11 @@ public sealed class ServerReportTests
 {
     private readonly MonFixture _mon = new MonFixture().WithOsds(3).WithPool();
 
+    public ServerReportTests()
+    {
+        for (uint osd = 0; osd < 3; osd++) { Upgrade(osd, "0.1.0"); }
+    }
+
     [Theory]
     [InlineData("0.1.0", "0.2.0")]
     [InlineData("0.9.0", "0.10.0")]
@@ -39,7 +44,9 @@ public sealed class ServerReportTests
         _ = Report("osd.1", replaced: true);
         ulong image = _mon.CreateImage().ImageCreateResult.Id;
         Guid owner = new("bbbb0000-0000-0000-0000-000000000001");
-        _ = _mon.Renew(image, owner, _mon.Acquire(image, owner).ImageAcquireResult.Generation);
+        ImageRenewRequest renewal = new() { Image = image, Instance = UuidBytes.ToBytes(owner), Version = "0.1.0" };
+        renewal.Generation = _mon.Acquire(image, owner).ImageAcquireResult.Generation;
+        _ = _mon.Do(new ControlRequest { ImageRenew = renewal });
         HealthResult health = _mon.Health();
         Assert.Equal(HealthLevel.HealthOk, health.Level);
         Assert.Equal(
@@ -92,13 +99,12 @@ public sealed class ServerReportTests
         SettingList first = Report("osd.0").SettingList, second = Report("osd.1").SettingList;
         Assert.Equal(["osd.poll \"busy\" osd", "log.level \"debug\" osd.1"],
             second.Settings.Select(setting => $"{setting.Name} {setting.Value} {setting.Source}"));
-        Assert.Equal(["osd.0", "osd.1"], List("osd").Pending);
+        Assert.Equal(["osd.0", "osd.1", "osd.2"], List("osd").Pending);
         _ = Report("osd.0", taken: first, source: "cluster osd");
         _ = Report("osd.1", taken: second, source: "file");
         ConfigListResult list = List("osd");
-        Assert.Equal((2, 0), (list.Stored.Count, list.Pending.Count));
-        Assert.Equal(["osd.1 uses osd.poll = \"sleep\", from its file", "osd.2 runs 0.1.0, which uses only its file"],
-            list.Exceptions);
+        Assert.Equal((2, 1), (list.Stored.Count, list.Pending.Count));
+        Assert.Equal(["osd.1 uses osd.poll = \"sleep\", from its file"], list.Exceptions);
 
         _ = _mon.Do(new ControlRequest { ConfigSet = new() { Target = "osd", Name = "osd.poll", Unset = true } });
         Assert.Empty(Report("osd.0").SettingList.Settings);
@@ -166,10 +172,10 @@ public sealed class ServerReportTests
 
     private static ByteString KeyOf(string name) => ByteString.CopyFromUtf8(name.PadRight(PublicKey.SizeBytes));
 
-    private void Upgrade(uint osd)
+    private void Upgrade(uint osd, string version = "0.2.0")
     {
         OsdHeartbeatRequest heartbeat = _mon.HeartbeatOf(osd);
-        heartbeat.Version = "0.2.0";
+        heartbeat.Version = version;
         _ = _mon.Do(new ControlRequest { OsdHeartbeat = heartbeat });
     }
 

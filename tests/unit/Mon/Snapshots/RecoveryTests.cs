@@ -31,22 +31,6 @@ public sealed class RecoveryTests : SnapFixture
         Assert.Equal([true, false], List().Snapshots.Select(one => one.UnsafeBase));
     }
 
-    [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(false, false)]
-    public void A_loss_is_noted_before_the_first_snapshot_unless_a_monitor_may_be_older(bool allMonsKnow,
-        bool hasOwnLevel)
-    {
-        ClusterInfo cluster = Mon.Map.Cluster! with { Level = hasOwnLevel ? Levels.Own : Levels.Previous };
-        MonChanges level = new(Mon.Store);
-        level.Put(MapKeys.Cluster, cluster.ToBytes());
-        Mon.Apply(level);
-        MonChanges changes = new(Mon.Store);
-        changes.DoubtSnapshots(Image(A).Pool);
-        Assert.Equal(allMonsKnow || hasOwnLevel, changes.Has(MapKeys.Pool(Image(A).Pool)));
-    }
-
     [Fact]
     public void So_are_those_from_before_a_pg_went_on_from_one_replica()
     {

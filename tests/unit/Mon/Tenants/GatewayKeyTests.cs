@@ -32,16 +32,6 @@ public sealed class GatewayKeyTests
         Refused(_world.SetPart("bob", 20), StatusWrongState, "gateway g32 has the key bob");
     }
 
-    [Theory]
-    [InlineData("0.2.0", false)]
-    [InlineData("0.3.0", true)]
-    public void An_image_enters_a_second_subsystem_only_beside_gateways_that_know_that(string version, bool isAdded)
-    {
-        _ = Ok(Announce("", 1, version));
-        NamespaceAddRequest add = new() { Subsystem = "alice.empty", Pool = "alice", Image = "disk", Shared = true };
-        Assert.Equal(isAdded ? StatusOk : StatusWrongState, _world.Ask("", new() { NamespaceAdd = add }).Status);
-    }
-
     private ControlReply Announce(string key, uint number, string version = "0.4.0") => _world.Ask(key, new()
     {
         GatewayAnnounce = new()

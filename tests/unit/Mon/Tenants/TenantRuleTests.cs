@@ -78,10 +78,6 @@ public sealed class TenantRuleTests
             StatusWrongState, "a tenant shares none");
         Refused(_world.SetPart("common", 5), StatusWrongState, "--max-used");
         Refused(Admin(new() { PoolQuota = new() { Name = "bob", MaxUsedBytes = 0 } }), StatusWrongState, "needs");
-        MonChanges changes = new(_world.Mon.Store);
-        changes.Put(MapKeys.Cluster, (_world.Map.Cluster! with { Flags = 0 }).ToBytes());
-        _world.Mon.Apply(changes);
-        Assert.Equal(ErrorCode.UpgradeNeeded, _world.SetPart("alice", 5).Code);
     }
 
     [Fact]
