@@ -287,7 +287,7 @@ internal sealed unsafe class RdmaEndpoint : TimerEntry
 
     private string? MakeQueuePair(RdmaDevice device, int sends, int receives, int segments)
     {
-        if (!device.TryReserve(sends + receives)) { return $"{device.Name} has no room for a further connection"; }
+        if (!device.TryReserve(sends + receives)) { return $"{device.Name} has no capacity for a further connection"; }
         QueuePairShape shape = new()
         {
             SendCompletions = device.Completions,

@@ -376,7 +376,7 @@ internal static class SubsystemCommand
             if (secrets?.Read(parsed, nqn) is { } secured)
             {
                 change.HostSecret = new HostSecretRequest { Subsystem = request.Subsystem, Host = secured };
-                done = $"host {text} may connect to subsystem '{request.Subsystem}' if it proves who it is";
+                done = $"host {text} may connect to subsystem '{request.Subsystem}' if it authenticates itself";
             }
             if (secrets is null || request.AnyHost || change.HostSecret is not null)
             {

@@ -649,8 +649,8 @@ sub free_image ($class, $storeid, $scfg, $volname, @) {
     my $spec = spec_of($scfg, $volname);
     claim($storeid, $scfg) if $unclaimed{$storeid};
     if ($unclaimed{$storeid}) {
-        die "fastblock: $spec may belong to another Proxmox cluster, since the pool has no room for this storage's "
-            . "claim: raise the pool's quota, or make room with 'fastblock image rm'\n";
+        die "fastblock: $spec may belong to another Proxmox cluster, since the pool has no free space for this storage's "
+            . "claim: raise the pool's quota, or free space with 'fastblock image rm'\n";
     }
     my $image = info($storeid, $spec, 'no_image');
     vacate($storeid, $spec, $image);

@@ -24,7 +24,7 @@ internal static class VstartCommand
         Option<string?> size = new("--size")
         {
             Description = "Size of each OSD's device (default 4G, or less if memory devices would not fit); image "
-                + "vol/demo gets half of the pool's room, at most 8G.",
+                + "vol/demo gets half of the pool's free space, at most 8G.",
             HelpName = "SIZE",
         };
         Option<string?> device = new("--device")

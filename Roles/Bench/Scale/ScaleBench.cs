@@ -11,7 +11,7 @@ using Fastblock.Roles.Shared.Hosting;
 
 namespace Fastblock.Roles.Bench.Scale;
 
-/// <summary>The steps of <c>bench scale</c> (docs/operate/limits.md, "Large clusters").</summary>
+/// <summary>The steps of <c>bench scale</c> (docs/scale.md, "The control plane").</summary>
 internal sealed class ScaleBench(Stage stage, ScaleMonitors mons, ScaleSite site)
 {
     /// <summary>Size of the small map with which the times of commands are compared.</summary>
@@ -79,8 +79,8 @@ internal sealed class ScaleBench(Stage stage, ScaleMonitors mons, ScaleSite site
             _osds.Add(new PlayedOsd(stage, Map));
             await _osds[i].StartAsync(_admin, $"host{i / site.OsdsPerHost}");
         }
-        _ = await Stage.AskAsync(_admin, new() { PoolCreate = new() { Name = Pool, PgCount = (uint)site.Pgs } });
-        _ = await Stage.AskAsync(_admin, new() { PoolSet = new() { Name = Pool, Bands = true } });
+        PoolCreateRequest pool = new() { Name = Pool, PgCount = (uint)site.Pgs, Bands = true };
+        _ = await Stage.AskAsync(_admin, new() { PoolCreate = pool });
         await stage.UntilAsync(() => Map.PgCount == site.Pgs, "the pool");
         foreach (PgInfo pg in Map.Pgs)
         {

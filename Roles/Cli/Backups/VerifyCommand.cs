@@ -62,7 +62,7 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
         return _faults.Count == 0 ? ExitCode.Ok : throw new OperatorException(ExitCode.Failed,
             $"{repo.Store.Location} has damage: " + (cluster is null
                 ? "give --repo the repository's name instead of its file, so that the cluster learns of it"
-                : _damaged == 0 ? "the backups that 'fastblock backup ls' shows are sound: restore them by their names"
+                : _damaged == 0 ? "the backups that 'fastblock backup ls' shows are intact: restore them by their names"
                 : "'fastblock backup restore --skip-damaged' saves the rest of a damaged backup"));
     }
 
@@ -131,5 +131,5 @@ internal sealed class VerifyCommand(Repository repo, ParseResult parsed, Cluster
         json.WriteEndArray();
     }, string.Concat(_faults.Select(one => one.Series.Length == 0 ? $"{one.Text}\n"
             : $"{one.Name}@{one.Backup}".TrimEnd('@') + $" (series {one.Series}): {one.Text}\n"))
-        + $"backups: {_backups - _damaged} sound, {_damaged} damaged; {SizeText.Format(_readBytes)} read");
+        + $"backups: {_backups - _damaged} intact, {_damaged} damaged; {SizeText.Format(_readBytes)} read");
 }

@@ -79,7 +79,7 @@ internal static class ImageCommand
         {
             Description = "Clients encrypt the image, with a key that --image-key opens.",
         };
-        ManualCommand create = new("create", "Make an image. It is thin: room is taken when it is written.",
+        ManualCommand create = new("create", "Make an image. It is thin: space is taken when it is written.",
             "fastblock image create vol/demo --size 10G",
             "fastblock image create vol/secret --size 10G --encrypt --image-key secret.key")
         {
@@ -216,7 +216,7 @@ internal static class ImageCommand
     {
         Argument<string> spec = SpecArgument();
         return new ManualCommand("rm",
-            "Remove an image and everything in it. The name is free at once; the room is given back soon after, "
+            "Remove an image and everything in it. The name is free at once; the space is given back soon after, "
                 + "or after the grace time of the pool.",
             "fastblock image rm vol/demo") { spec, RepeatOptions.Id }.Does(parsed =>
         {

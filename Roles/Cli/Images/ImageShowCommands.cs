@@ -23,7 +23,7 @@ internal static class ImageShowCommands
         Argument<string?> pool = new("POOL") { Description = "Only this pool.", Arity = ArgumentArity.ZeroOrOne };
         Option<bool> all = new("--all", "-a")
         {
-            Description = "Also images that are in the trash, or were removed and still take room.",
+            Description = "Also images that are in the trash, or were removed and still take space.",
         };
         ManualCommand list = new("ls", "List the images.", "fastblock image ls", "fastblock image ls vol --json",
             "fastblock image ls vol --label team=web --after demo --limit 100")
@@ -48,7 +48,7 @@ internal static class ImageShowCommands
 
         Argument<string> measured = new("POOL[/IMAGE]") { Description = "An image, or all images of a pool." };
         ManualCommand usage = new("du",
-            "Show the room that an image takes (one copy), or all images of a pool with what each removal frees.",
+            "Show the space that an image takes (one copy), or all images of a pool with what each removal frees.",
             "fastblock image du vol/demo", "fastblock image du vol") { measured };
         yield return usage.Does(parsed =>
         {

@@ -28,7 +28,7 @@ internal static class HostCommand
         Argument<string> name = new("HOST") { Description = "As in 'fastblock host ls'." };
         Option<bool> force = new("--force")
         {
-            Description = "Remove its OSDs before their data are made again, as long as every PG keeps a majority.",
+            Description = "Remove its OSDs before their data are backfilled, as long as every PG keeps a majority.",
         };
         Option<bool> running = new("--running")
         {
@@ -154,7 +154,7 @@ internal static class HostCommand
             ControlReply reply = await session.Calls.TryAsync(request);
             if (reply.Status is ControlStatus.StatusWrongState && !force && !osd.Up)
             {
-                reply.Text = $"the data of osd.{osd.Id.Value} are not all made again on other hosts yet: repeat the "
+                reply.Text = $"the data of osd.{osd.Id.Value} are not all backfilled on other hosts yet: repeat the "
                     + "command when 'fastblock health' no longer says PG_DEGRADED. That needs enough other hosts for "
                     + "all replicas: let one join, or give --force";
             }

@@ -40,7 +40,7 @@ internal static class SnapCommand
     private static ManualCommand CreateRemove(bool isGroup)
     {
         (Argument<string> name, Option<bool> force) = (SnapSession.SnapshotArgument(isGroup), ForceOption());
-        ManualCommand remove = new("rm", "Remove a snapshot. Its room is given back soon after, also in a full pool.",
+        ManualCommand remove = new("rm", "Remove a snapshot. Its space is given back soon after, also in a full pool.",
             isGroup ? "fastblock group snap rm vol/db@monday" : "fastblock snap rm vol/demo@monday") { name, force };
         remove.Options.Add(RepeatOptions.Id);
         remove.Aliases.Add("remove");

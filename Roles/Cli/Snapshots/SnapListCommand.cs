@@ -35,7 +35,7 @@ internal static class SnapListCommand
     {
         Argument<string> name = new("POOL[/IMAGE]") { Description = "An image, or all images of a pool." };
         ManualCommand list = new("ls",
-            "List the snapshots of a pool, or those of an image with the room that each holds (one copy).",
+            "List the snapshots of a pool, or those of an image with the space that each holds (one copy).",
             "fastblock snap ls vol/demo", "fastblock snap ls vol --label team=web --limit 100")
         {
             Aliases = { "du", "list" },

@@ -31,7 +31,7 @@ internal sealed class PoolRoom(MonCalls calls, Reactor reactor, string pool, str
             if (reactor.NowNanos >= deadline)
             {
                 throw new OperatorException(ExitCode.Timeout, $"{refused}: the OSDs of pool '{pool}' have not reported "
-                    + $"their room: see 'fastblock health'{Advice}");
+                    + $"their free space: see 'fastblock health'{Advice}");
             }
             await reactor.Delay(PauseNanos);
         }

@@ -54,7 +54,8 @@ internal static class ClientMetrics
             () => cores().Sum(client => client.Throttled), labels);
         metrics.AddCounter("fastblock_client_throttled_seconds", "Sum of the waits of I/Os for a limit.",
             () => cores().Sum(client => client.ThrottledMicros) / 1_000_000, labels);
-        metrics.AddCounter("fastblock_client_waits_for_room", "Times that a write found no room, and waited a second.",
+        metrics.AddCounter("fastblock_client_waits_for_room",
+            "Times that a write found no free space, and waited a second.",
             () => cores().Sum(client => client.WaitsForRoom), labels);
     }
 

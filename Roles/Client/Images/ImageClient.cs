@@ -177,7 +177,7 @@ internal sealed partial class ImageClient : IImage, IRunnable, IRouteListener, I
             Stats.WaitsForRoom++;
             if (BeginsToLackRoom())
             {
-                _options.Log?.Warn($"{Name}: writes wait for room, since the pool is full: see 'fastblock df'");
+                _options.Log?.Warn($"{Name}: writes wait for free space, since the pool is full: see 'fastblock df'");
             }
         }
         else if (Parent is null) { op.Pg.Unpark(op, Errno.Io); }

@@ -21,7 +21,7 @@ internal sealed class VolumeChanges(ClusterLink cluster, Catalog catalog, BusyNa
         AttachMode mode = ModeFor(volume, host, use, call.ReadOnly);
         if (!catalog.TryAdopt(volume))
         {
-            log.Warn($"{volume.Spec} has no room for the label that protects its name: do not rename it");
+            log.Warn($"{volume.Spec} has no free space for the label that protects its name: do not rename it");
         }
         ImageAttachRequest request = new() { Image = volume.Id, Host = host, Mode = mode };
         cluster.Ask($"attaching {volume.Spec}", () => cluster.Attachments.AttachAsync(request));

@@ -32,7 +32,8 @@ internal sealed class VolumeQuestions(ClusterLink cluster, Catalog catalog)
         CapacityAnswer answer = new() { LargestVolume = new Number() };
         // The provisioner asks with a capability that has no access mode.
         if (call.Capabilities.Any(it => it.Mode?.Value > 0 && new VolumeUse(it).WhyNot is not null)) { return answer; }
-        foreach (PoolUsage pool in cluster.Ask("the room is unknown", new ControlRequest { Df = new() }).DfResult.Pools)
+        DfResult usages = cluster.Ask("the free space is unknown", new ControlRequest { Df = new() }).DfResult;
+        foreach (PoolUsage pool in usages.Pools)
         {
             long quota = pool.MaxProvisionedBytes > 0 ? pool.MaxProvisionedBytes - pool.ProvisionedBytes
                 : long.MaxValue;
@@ -50,7 +51,7 @@ internal sealed class VolumeQuestions(ClusterLink cluster, Catalog catalog)
         bool isTenant = false;
         cluster.Look(map => isTenant = map.TryGetPool(usage.Name, out PoolInfo? pool) && pool.IsTenant);
         return !isTenant
-            || !cluster.Ask("the room is unknown", new ControlRequest { PoolParts = new() { Name = usage.Name } })
+            || !cluster.Ask("the free space is unknown", new ControlRequest { PoolParts = new() { Name = usage.Name } })
                 .PoolPartsResult.Tables.Any(part => part.Table is "images" or "sessions" && part.Used >= part.Limit);
     }
 }

@@ -35,7 +35,7 @@ internal sealed class Unstaging(ClusterLink cluster, Staging staging, NodeDevice
             if (WhyFull(call.Volume) is { } why && !work.IsCompleted)
             {
                 throw Refusal.Of(StatusCode.ResourceExhausted, $"{call.Volume} is not unstaged, since its unwritten "
-                    + $"data waits for room: {why}; make room (docs/operate/full.md), or give that data up with "
+                    + $"data waits for free space: {why}; free some (docs/operate/full.md), or give that data up with "
                     + $"'fastblock image detach {call.Volume} --host {ShellText.Quote(devices.Host())}'");
             }
             if (isRepeated && !work.IsCompleted)

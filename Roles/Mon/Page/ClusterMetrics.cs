@@ -25,8 +25,8 @@ internal static class ClusterMetrics
         gauges.Add("fastblock_mon_osds", "OSDs of the cluster.", status.Osds);
         gauges.Add("fastblock_mon_osds_up", "OSDs that are up.", status.OsdsUp);
         gauges.Add("fastblock_mon_osds_in", "OSDs that are given data.", status.OsdsIn);
-        gauges.Add("fastblock_mon_size_bytes", "Room of all OSDs.", status.SizeBytes);
-        gauges.Add("fastblock_mon_used_bytes", "Room taken on all OSDs.", status.UsedBytes);
+        gauges.Add("fastblock_mon_size_bytes", "Size of all OSDs.", status.SizeBytes);
+        gauges.Add("fastblock_mon_used_bytes", "Space taken on all OSDs.", status.UsedBytes);
         gauges.Add("fastblock_mon_trash_images", "Images in the trash.", status.ImagesInTrash);
         foreach (OsdLoad osd in overview.Osds)
         {
@@ -94,7 +94,8 @@ internal static class ClusterMetrics
         gauges.Add("fastblock_mon_pool_snapshot_bytes", "The part of one copy that only snapshots need.",
             pool.SnapshotBytes, name);
         gauges.Add("fastblock_mon_pool_used_bytes", "All copies of the pool's data.", pool.UsedBytes, name);
-        gauges.Add("fastblock_mon_pool_available_bytes", "Room for one copy until an OSD or the pool's quota is full.",
+        gauges.Add("fastblock_mon_pool_available_bytes",
+            "Free space for one copy until an OSD or the pool's quota is full.",
             pool.AvailableBytes, name);
         gauges.Add("fastblock_mon_pool_max_provisioned_bytes", "Quota for the sizes of the pool's images; 0 = none.",
             pool.MaxProvisionedBytes, name);

@@ -44,7 +44,7 @@ internal static class HostList
         if (shown < hosts.Count)
         {
             string how = shown < troubled ? $"<b class=\"warn\">{troubled - shown} of them with problems</b>"
-                : "all sound";
+                : "all healthy";
             _ = html.Append(CultureInfo.InvariantCulture,
                 $"<p class=\"host\">{hosts.Count - shown} more hosts, {how}: <code>fastblock osd tree</code></p>");
         }

@@ -208,10 +208,10 @@ internal static class StatusPage
         (long size, long used) = (overview.Status.SizeBytes, overview.Status.UsedBytes);
         bool isFull = overview.Pools.Any(pool => pool.Full)
             || overview.Osds.Any(osd => osd is { Up: true, Full: true });
-        StringBuilder html = new($"<section><h2>Room</h2><p><b>{HostList.Percent(used, size)} used</b>: "
+        StringBuilder html = new($"<section><h2>Space</h2><p><b>{HostList.Percent(used, size)} used</b>: "
             + $"{SizeText.Format(used)} of {SizeText.Format(size)}, all copies counted"
             + (isFull ? "; <b class=\"err\">a pool or an OSD is full</b></p><meter class=\"err\"" : "</p><meter")
-            + $" aria-label=\"Room used\" max=\"{Math.Max(1, size)}\" value=\"{used}\"></meter>");
+            + $" aria-label=\"Space used\" max=\"{Math.Max(1, size)}\" value=\"{used}\"></meter>");
         List<PoolUsage> pools = [.. overview.Pools];
         if (pools.Count == 0) { return $"{html}<p>No pool yet: <code>fastblock pool create NAME</code></p></section>"; }
         pools.Sort((a, b) => a.StoredBytes != b.StoredBytes ? b.StoredBytes.CompareTo(a.StoredBytes)

@@ -66,7 +66,7 @@ internal sealed class BackupHealth(MonFacts facts, SeriesTargets targets, MapVie
         if (_lateness.WhyLate(series, now) is { } why)
         {
             string last = state.ProtectedMs != 0 ? $"last backup {WallTime.Format(state.ProtectedMs)}"
-                : state.Backups > 0 ? "no sound backup" : "no backup yet";
+                : state.Backups > 0 ? "no intact backup" : "no backup yet";
             Add(series.Role is SeriesRole.Standby ? HealthCode.MirrorLate : HealthCode.BackupLate, series,
                 $"{last}; {why}");
         }

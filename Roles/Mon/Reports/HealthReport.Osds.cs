@@ -95,7 +95,7 @@ internal sealed partial class HealthReport
             }
             if (osd.Room.FreeBytes < Math.Min(osd.Room.WantedBytes, SpentFileSystemBytes))
             {
-                text += "; its file system has no room left: overwrites may fail, and reads and removals may wait, "
+                text += "; its file system has no free space: overwrites may fail, and reads and removals may wait, "
                     + "until you free some there";
             }
             else if (osd.Room.FreeBytes < osd.Room.WantedBytes)

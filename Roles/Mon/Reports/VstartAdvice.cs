@@ -36,10 +36,10 @@ internal sealed class VstartAdvice(string folder)
             [HealthCode.NoTieBreaker.Name] = ThreeMonitors,
             [HealthCode.OsdDown.Name] = $"read their logs in {_logs}, and start them with '{_start}'; 'fastblock osd "
                 + "ls' shows their devices",
-            [HealthCode.OsdDeviceReplaced.Name] = "an emptied device does not become an old OSD again: to make it a "
-                + "new one, give it to 'fastblock osd mkfs'",
-            [HealthCode.NoWorker.Name] = "no backup is written and no mirror follows: read the worker's log in "
-                + $"{_logs}, and start it with '{_start}'",
+            [HealthCode.OsdDeviceReplaced.Name] = "make it a new OSD with 'fastblock osd mkfs'. An emptied device does "
+                + "not become an old OSD again",
+            [HealthCode.NoWorker.Name] = $"read the worker's log in {_logs}, and start it with '{_start}'. Until then "
+                + "no backup is written and no mirror follows",
             [HealthCode.GatewayDown.Name] = $"read its log in {_logs}, and start it with '{_start}'; one that does "
                 + $"not come back is forgotten by 'fastblock subsystem forget {gateway}'",
             [HealthCode.VersionOld.Name] = $"run 'fastblock vstart stop --dir {ShellText.Quote(folder)}', then "

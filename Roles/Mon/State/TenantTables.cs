@@ -85,7 +85,7 @@ internal sealed class TenantTables(MonFacts facts, TenantPart part)
     {
         string things = row.Table switch
         {
-            Sessions => "images, which is what the OSDs' logs have room for",
+            Sessions => "images, which is what the OSDs' logs have space for",
             Bytes => "bytes of records at the monitors, such as labels",
             _ => row.Table,
         };

@@ -27,7 +27,7 @@ internal sealed class NvmfMetrics(MetricsRegistry metrics, Gateway gateway)
                 label);
             metrics.AddCounter("fastblock_nvmf_protocol_errors", "Connections closed because of what the host sent.",
                 () => core.Stats.ProtocolErrors, label);
-            metrics.AddCounter("fastblock_nvmf_unproved", "Connections of hosts that did not prove who they are.",
+            metrics.AddCounter("fastblock_nvmf_unproved", "Connections of hosts that did not authenticate themselves.",
                 () => core.Stats.Unproved, label);
             metrics.AddHistogram("fastblock_nvmf_read_latency", "From the arrival of a read command to its answer.",
                 core.Stats.ReadLatency, label);

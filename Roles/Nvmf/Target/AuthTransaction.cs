@@ -77,7 +77,7 @@ internal sealed class AuthTransaction : TimerEntry
         if (!_hasProved && !_isRefused)
         {
             _isRefused = true;
-            _gateway.OnUnproved(_queue, "it left before it had proved who it is: has it a secret?");
+            _gateway.OnUnproved(_queue, "it left before it had authenticated itself: has it a secret?");
         }
         if (_working is not null) { return; } // called again when the work is done
         _proof?.Close();
@@ -94,7 +94,7 @@ internal sealed class AuthTransaction : TimerEntry
         if (!_isRefused)
         {
             _isRefused = true;
-            _gateway.OnUnproved(_queue, $"it did not prove who it is within {LimitNanos / Units.NanosPerSecond} s");
+            _gateway.OnUnproved(_queue, $"it did not authenticate itself within {LimitNanos / Units.NanosPerSecond} s");
         }
         _queue.Abort();
     }

@@ -32,7 +32,7 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
         Argument<string> osd = new("ID") { Description = "Number of the OSD: 3 or osd.3." };
         Option<bool> check = new("--check") { Description = "Show what it would gain, and change nothing." };
         ManualCommand grow = new("grow",
-            "Let an OSD use the room that was added to its device. It restarts when the cluster can spare it. Waits as "
+            "Let an OSD use the space added to its device. It restarts when the cluster can spare it. Waits as "
                 + "long as that takes, unless --timeout is given.",
             "fastblock osd grow 3", "fastblock osd grow 3 --check");
         grow.Arguments.Add(osd);
@@ -105,7 +105,8 @@ internal sealed class OsdGrowCommand(ClusterCalls cluster, uint id)
             if (now.UsedBytes > before.UsedBytes) { return _osd.Boots > boots ? null : "it is not up yet"; }
             if (now.GrownBytes == now.UsedBytes)
             {
-                throw new OperatorException(ExitCode.WrongState, $"osd grow: the device of {_name} has lost the room");
+                throw new OperatorException(ExitCode.WrongState,
+                    $"osd grow: {_name} finds no added space on its device any more. Check the size with 'lsblk'");
             }
             if (_osd.Boots >= firstAsked + VainBoots)
             {

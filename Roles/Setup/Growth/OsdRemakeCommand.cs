@@ -35,7 +35,7 @@ internal static class OsdRemakeCommand
 
     private static readonly Option<bool> LessSafetyOption = new("--allow-less-safety")
     {
-        Description = "Destroy the OSD's copies if they cannot move. Its PGs lack one until the new OSD is filled.",
+        Description = "Destroy the OSD's copies if they cannot move. Its PGs lack one until the new OSD is backfilled.",
     };
 
     private static readonly Option<string?> DeviceOption = new("--device", "-d")
@@ -185,7 +185,7 @@ internal static class OsdRemakeCommand
         }, output =>
         {
             output.WriteLine($"osd.{former} has become osd.{osd.Id.Value} on {path}, with {osd.Shards} shards");
-            if (destroyed > 0) { output.WriteLine($"{destroyed} PGs lack a copy until it is filled."); }
+            if (destroyed > 0) { output.WriteLine($"{destroyed} PGs lack a copy until it is backfilled."); }
             if (!isUp) { output.WriteLine($"Start it like osd.{former}, with a core for each shard in --core-mask."); }
         });
         return ExitCode.Ok;

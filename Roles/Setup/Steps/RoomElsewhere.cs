@@ -69,7 +69,7 @@ internal static class RoomElsewhere
                 room += Math.Max(0, (used.SizeBytes / 100 * NearFullPercent) - used.UsedBytes);
             }
         }
-        return needed <= room ? null : $"its OSDs hold {SizeText.Format(needed)}, and the others have room for "
+        return needed <= room ? null : $"its OSDs hold {SizeText.Format(needed)}, and the others have free space for "
             + $"{SizeText.Format(room)} until they are nearly full. Add OSDs first, or remove images";
     }
 

@@ -16,7 +16,7 @@ internal static class FullPool
             {
                 if (map.TryGetOsd(voter.Osd, out OsdInfo? osd) && IsFull(osd))
                 {
-                    return $"pool {pool.Name} is full: osd.{osd.Id.Value} has no room";
+                    return $"pool {pool.Name} is full: osd.{osd.Id.Value} has no free space";
                 }
             }
         }

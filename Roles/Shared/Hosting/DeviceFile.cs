@@ -108,7 +108,7 @@ internal static class DeviceFile
         if (present.Status is LabelStatus.Io)
         {
             return new OperatorException(ExitCode.Failed,
-                $"{who}: {path}: {present.Text}, so it is not known what is on it; look into the device (dmesg, "
+                $"{who}: {path}: {present.Text}, so it is not known what is on it; check the device (dmesg, "
                 + $"smartctl). --force writes to it all the same, and its data is lost");
         }
         string owner = present.Label is { } label

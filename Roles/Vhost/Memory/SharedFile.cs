@@ -60,7 +60,7 @@ internal static unsafe class SharedFile
         nuint guarded = GuardedBytes(bytes), slack = (nuint)file.PageBytes - (nuint)GuardBytes;
         byte* room = (byte*)Libc.mmap(null, guarded + slack,
             Libc.PROT_NONE, Libc.MAP_PRIVATE | Libc.MAP_ANONYMOUS | Libc.MAP_NORESERVE, -1, 0);
-        if (room == Libc.MAP_FAILED) { return $"there is no room for it: {ErrnoText.Of(Libc.LastErrno)}"; }
+        if (room == Libc.MAP_FAILED) { return $"there is no address space for it: {ErrnoText.Of(Libc.LastErrno)}"; }
         nuint before = (nuint)(Units.RoundUp((long)room + GuardBytes, (long)file.PageBytes) - GuardBytes - (long)room);
         byte* all = room + before;
         if (before > 0) { _ = Libc.munmap(room, before); }

@@ -169,7 +169,7 @@ public sealed class RepoCommandTests(BackupRig rig) : IClassFixture<BackupRig>
         Assert.Equal(2, Ask("backup ls vol/d --repo d.repo").GetArrayLength());
         CommandResult found = rig.Try("rm moved/repository; fastblock backup verify --repo d.repo");
         Assert.Equal(1, found.Code);
-        Assert.Matches("^the file 'repository' .*\nbackups: 2 sound", found.Output);
+        Assert.Matches("^the file 'repository' .*\nbackups: 2 intact", found.Output);
     }
 
     [Fact]

@@ -73,7 +73,7 @@ public sealed class LimitTests : IDisposable
         GuestLoad load = new(rig, driver, 1 << 20, seed: 5, serial: "vm");
         using GuestSession guest = new(vhost.SocketOf("vm"), rig, driver, driver.FirstBase, queue: 1);
         Fill(load, guest);
-        Shell.Until("writes to wait", () => vhost.Log.Contains("wait for room", StringComparison.Ordinal));
+        Shell.Until("writes to wait", () => vhost.Log.Contains("wait for free", StringComparison.Ordinal));
         Cli("snap create vol/vm@full").Ok();
         OnDemo("discard 0 16M").Ok();
         load.Drain(guest);

@@ -104,7 +104,7 @@ public sealed class LaneTests
         (Peer first, _) = rig.PairOnLane();
         _ = rig.PairOnLane();
         (Peer client, Peer server) = rig.Tcp.Pair();
-        rig.Until(() => rig.Lines.Exists(line => line.Contains("fake0 has no room for a further connection")));
+        rig.Until(() => rig.Lines.Exists(line => line.Contains("fake0 has no capacity for a further")));
         rig.Pass(client, server, 10, 4096);
         (Peer osd, _) = rig.OsdsOnLane();
         osd.Connection.Close(Errno.ShutDown);

@@ -36,6 +36,8 @@ public sealed class HealthCodeTests
             Assert.True(names.Add(code.Name), code.Name);
             Assert.Matches("^[A-Z]+(_[A-Z]+)+$", code.Name);
             Assert.NotEmpty(code.Advice);
+            Assert.True(code.Advice.Split([". ", "; "], StringSplitOptions.None).Length <= 3,
+                $"the advice of {code.Name} has over three sentences: further cases belong in its guide");
         }
         int fields = 0;
         foreach (FieldInfo field in typeof(HealthCode).GetFields(BindingFlags.Public | BindingFlags.Static))

@@ -98,7 +98,7 @@ public sealed class MonSharedRoomTests
     {
         Report(0, source: 7, wanted: 700, free, used: 300);
         Assert.Equal(isSaid, _mon.Health().Items.Single(item => item.Code == "OSD_FULL").Details[0]
-            .Contains("its file system has no room left", StringComparison.Ordinal));
+            .Contains("its file system has no free space", StringComparison.Ordinal));
     }
 
     [Fact]

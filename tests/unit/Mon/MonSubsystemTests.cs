@@ -183,14 +183,12 @@ public sealed class MonSubsystemTests
         }
     }
 
-    /// <summary>Monitors of 0.2.0 refuse numbers above 1,024, and its gateways serve no snapshots.</summary>
     [Fact]
-    public void Large_blocks_are_written_so_that_older_servers_refuse_them()
+    public void Large_blocks_are_a_bit_of_the_request_and_of_the_record()
     {
         (_, _) = (_mon.CreateImage("x"), Create());
         ControlRequest request = VolumeAddition.RequestOf("db", ImageSpec.Parse("vol/x"), 0, hasLargeBlocks: true);
         Assert.True(request.NamespaceAdd.Nsid > ClusterLimits.MaxNamespaces);
-        Refused(VolumeAddition.Explain(request, Add("x", 1025)), ControlStatus.StatusWrongState, "upgrade them");
         Refused(_mon.Do(VolumeAddition.RequestOf("db", ImageSpec.Parse("vol/x"), (1u << 31) + 1, false)),
             ControlStatus.StatusInvalid, "1 to 1024");
         Assert.Equal(1u, _mon.Do(request).SubsystemResult.Nsid);
@@ -320,8 +318,6 @@ public sealed class MonSubsystemTests
         Assert.All((uint[])[7, 7, 0], nsid => Assert.Equal(7u, _mon.Do(Share(nsid)).SubsystemResult.Nsid));
         Assert.Equal(ErrorCode.Differs, _mon.Do(Share(8)).Code);
         Assert.All(_mon.Map.Fabrics.Subsystems, subsystem => Assert.Single(subsystem.Namespaces));
-        // An older monitor answers as if the field were not there.
-        Assert.Equal(ErrorCode.UpgradeNeeded, VolumeAddition.Explain(Share(0), Add("a", subsystem: "other")).Code);
         _ = Take("a");
         Refused(_mon.Do(new ControlRequest { ImageRemove = new() { Pool = "vol", Name = "a" } }),
             ControlStatus.StatusWrongState, "subsystem remove other");

@@ -34,7 +34,7 @@ internal static class CopyOptions
 
     public static readonly Option<bool> WithoutRoom = new("--force")
     {
-        Description = "Begin although the pool seems to lack the room. The work may be left unfinished.",
+        Description = "Begin although the pool seems to lack free space. The work may be left unfinished.",
     };
 
     public static readonly Option<string?> Format = new Option<string?>("--format")

@@ -226,7 +226,7 @@ internal sealed class ImageOwnership
             return;
         }
         string text = status is Errno.NoSpace
-            ? $"PG {pg.Id} has no room for the records of one more image: remove images and empty the trash, or "
+            ? $"PG {pg.Id} has no free space for the records of one more image: remove images and empty the trash, or "
                 + "add OSDs; 'fastblock health' has the figures"
             : $"PG {pg.Id} refused the session";
         if (_image.State is not ClientState.ChangingRole) { _listener.Fence(status, text); }

@@ -34,7 +34,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The key program of an encrypted image has given no answer"
-          description: "The image does not open meanwhile, and its I/O waits or fails. Look into the key server."
+          description: "The image does not open meanwhile, and its I/O waits or fails. Check the key server."
 
       - alert: FastblockNoLeader
         expr: count by (job) (fastblock_mon_leader) unless count by (job) (fastblock_mon_health_status)

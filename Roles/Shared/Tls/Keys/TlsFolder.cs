@@ -138,7 +138,7 @@ internal sealed class TlsFolder : ITlsContextSource
             // The old secrets must not stay: a client may have been removed.
             if (whyNot.Length > 0 && isChanged)
             {
-                _log.Warn($"clients without a sound line of keys.psk are refused: {whyNot}");
+                _log.Warn($"clients without a valid line of keys.psk are refused: {whyNot}");
             }
             _hasHadSecrets = true;
         }

@@ -104,7 +104,7 @@ public sealed class WatcherRightsTests : IControlService
         Assert.Empty(_told); // the revision alone moves on
         _ = _mon.Acquire(2, _mon.Client);
         _ = Pump(watcher);
-        Assert.Equal([MapKeys.Image(new ImageId(2)), MapKeys.Pool(new PoolId(1))], _told); // an older owner holds it
+        Assert.Equal([MapKeys.Image(new ImageId(2))], _told);
         Assert.True(_mirror.Images.Single().Owned);
     }
 

@@ -208,7 +208,7 @@ public sealed class ScheduleTests : SnapFixture
 
     [Theory]
     [InlineData(true, "is full: it has reached its quota")]
-    [InlineData(false, "is full: osd.0 has no room")]
+    [InlineData(false, "is full: osd.0 has no free space")]
     public void A_full_pool_gets_no_snapshot_until_it_has_room(bool isQuota, string cause)
     {
         Ok(Add(new() { Last = 5 }));
