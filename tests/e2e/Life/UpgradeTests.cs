@@ -10,9 +10,9 @@ using Xunit.Abstractions;
 namespace Fastblock.Tests.E2e.Life;
 
 /// <summary>Goal: a cluster of the previous release is upgraded one process at a time, ends encrypted, and no client
-/// gets an error. While it is mixed, it takes snapshots, splits a pool and backfills, and a server can go back.
-/// Method: the release's own vstart makes the cluster. Its NBD server carries one verified load, and one of this
-/// version another. In the end the devices must pass fsck.</summary>
+/// gets an error. While it is mixed, it takes snapshots, splits a pool and backfills, under a leading monitor of each
+/// release, and a server can go back. Method: the release's own vstart makes the cluster. Its NBD server carries one
+/// verified load, and one of this version another. In the end the devices must pass fsck.</summary>
 [Collection(E2eCollection.Name)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
@@ -29,13 +29,20 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         _ = Old(cluster, $"snap create {string.Join(' ', Snapshots)} --timeout 120").Ok();
         _ = Old(cluster, $"image clone {Snapshots[0]} vol/clone").Ok();
         string[] taken = DigestsOfSnapshots(cluster);
-        foreach (string server in (string[])["mon.0", "mon.1", "mon.2", "osd.0", "osd.1"])
-        {
-            Replace(cluster, rig, server, Binary.Path);
-            _ = cluster.Cli("snap", "create", $"vol/demo@{server}", $"vol/load@{server}", "--timeout", "120").Ok();
-        }
+        ReplaceAndSnapshot(cluster, rig, "osd.0");
         Split(cluster, rig, pgs: 8);
-        Faults.Dead leftBehind = BackfillToAndFromAnOldOsd(cluster, rig);
+        _ = Shell.Run(Released, "vstart", "--dir", cluster.Root, "--no-bench", "--detach", "--nbd-port", "0",
+            "--osds", "4", "--timeout", "240").Ok();
+        BackfillToAndFromTheFourthOsd(cluster, rig);
+
+        foreach (string server in (string[])["mon.0", "mon.1", "mon.2", "osd.1"])
+        {
+            ReplaceAndSnapshot(cluster, rig, server);
+        }
+        Split(cluster, rig, pgs: 16);
+        _ = cluster.Cli("osd", "in", "3").Ok();
+        BackfillToAndFromTheFourthOsd(cluster, rig);
+        Faults.Dead leftBehind = cluster.StopCleanly("osd.3");
 
         // osd.2 still runs the release, so the way back is open.
         foreach (string server in (string[])["mon.0", "osd.0"])
@@ -48,7 +55,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         Shell.Until("the level to rise", () => IsEncrypted(cluster));
         Assert.Contains("CLUSTER_UPGRADED", cluster.Cli("events", "--json").Ok().Output, StringComparison.Ordinal);
 
-        Split(cluster, rig, pgs: 16);
+        Split(cluster, rig, pgs: 32);
         Assert.Equal(taken, DigestsOfSnapshots(cluster));
         Assert.Equal(taken[0], DigestOf(cluster, "vol/clone"));
         _ = Old(cluster, "bench rw vol/clone --rw randwrite --range 16M --verify --time 1").Ok();
@@ -88,18 +95,21 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         cluster.UntilClean();
     }
 
-    /// <returns>The OSD that was added, which is down and out in the end.</returns>
-    private static Faults.Dead BackfillToAndFromAnOldOsd(VstartCluster cluster, LoadRig rig)
+    private static void ReplaceAndSnapshot(VstartCluster cluster, LoadRig rig, string server)
+    {
+        Replace(cluster, rig, server, Binary.Path);
+        _ = cluster.Cli("snap", "create", $"vol/demo@{server}", $"vol/load@{server}", "--timeout", "120").Ok();
+    }
+
+    /// <summary>Begins when osd.3, which runs the release, has come in. It is out in the end.</summary>
+    private static void BackfillToAndFromTheFourthOsd(VstartCluster cluster, LoadRig rig)
     {
         rig.Phase("backfill");
-        _ = Shell.Run(Released, "vstart", "--dir", cluster.Root, "--no-bench", "--detach", "--nbd-port", "0",
-            "--osds", "4", "--timeout", "240").Ok();
         Shell.Until("osd.3 to get PGs", () => cluster.PgsOn(3) > 0);
         cluster.UntilNothingMoves();
         _ = cluster.Cli("osd", "out", "3").Ok();
         Shell.Until("osd.3 to lose its PGs", () => cluster.PgsOn(3) == 0);
         cluster.UntilNothingMoves();
-        return cluster.StopCleanly("osd.3");
     }
 
     private static void Split(VstartCluster cluster, LoadRig rig, int pgs)
