@@ -108,7 +108,7 @@ internal sealed partial class MonServer
         }
         if (Sabotage.Is(SabotageKind.RightsOfArrival) && _store.Map.Clients.TryFind(caller.Key, out ClientInfo? early))
         {
-            caller = caller with { EarlyRights = early };
+            caller = caller with { EarlyRights = new KeyRights(early) };
         }
         Enqueue(DecideAsync, session, id, request, caller);
     }
@@ -218,13 +218,8 @@ internal sealed partial class MonServer
 
     /// <summary>Judges a request that is answered at once, because it does not concern the replicated store.</summary>
     /// <returns>Null if the peer may ask it.</returns>
-    private ControlReply? WhyNotNow(ControlRequest request, Caller caller)
-    {
-        if (_store.Map.Cluster is null) { return null; }
-        MonVerdict? refusal = _commands.Access.Find(caller, out ClientInfo? rights)
-            ?? _commands.Access.WhyNot(request, caller, rights);
-        return refusal?.Reply;
-    }
+    private ControlReply? WhyNotNow(ControlRequest request, Caller caller) =>
+        _store.Map.Cluster is null ? null : _commands.Access.WhyNot(request, caller)?.Reply;
 
     /// <summary>Passes a command on for a sender that is cut off from the leading monitor. A working OSD or a live
     /// owner must not be mistaken for dead. A command with an identity is done only once, whichever way it

@@ -184,8 +184,8 @@ internal sealed class OldStoreGuard(Reactor reactor, MonFacts facts, Leadership 
 
     /// <summary>True if the word of a peer is enough to end the service. With a key, that takes a node or an
     /// administrator: a client that may read one image must not stop the cluster.</summary>
-    private bool IsBelieved(Caller caller) => _store.Map.Cluster is null
-        || (access.Find(caller, out ClientInfo? client) is null && client is null or { IsAdmin: true });
+    private bool IsBelieved(Caller caller) =>
+        _store.Map.Cluster is null || access.Find(caller) is Rights { IsAdmin: true };
 
     /// <summary>True if a request for a new id or generation has to wait. Such numbers are given out only when an OSD
     /// has shown that it knows no newer map, if there are any OSDs.</summary>

@@ -53,10 +53,9 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
         return result;
     }
 
-    /// <param name="key">Null = the caller may do everything.</param>
-    public async ReactorTask<SeriesListResult> SeriesAsync(SeriesListRequest request, ClientInfo? key, LeaderTime now)
+    public async ReactorTask<SeriesListResult> SeriesAsync(SeriesListRequest request, Rights rights, LeaderTime now)
     {
-        MapView view = key is null ? MapView.All : MapView.Of(key);
+        MapView view = rights.View;
         ulong member = ImageNamed(request.Name);
         SeriesListResult page = new();
         int bytes = 0;
@@ -66,7 +65,7 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
             if (!IsMeant(series, request, member) || !targets.Exists(series) || !IsSeen(series, view)) { continue; }
             page.More = page.Series.Count >= MonLimits.ItemsListed || bytes >= MonLimits.ListedBytes;
             if (page.More) { break; }
-            page.Series.Add(StatusOf(series, key, now));
+            page.Series.Add(StatusOf(series, rights, now));
             bytes += page.Series[^1].CalculateSize();
         }
         return page;
@@ -74,10 +73,10 @@ internal sealed class BackupLists(MonFacts facts, SeriesTargets targets)
 
     /// <summary>Describes a series. A tenant, or a key that only uses images, learns no host, location or other site.
     /// </summary>
-    public SeriesStatus StatusOf(SeriesRecord series, ClientInfo? key, LeaderTime now)
+    public SeriesStatus StatusOf(SeriesRecord series, Rights rights, LeaderTime now)
     {
         SeriesStatus status = _views.StatusOf(series, now);
-        bool seesAll = key is null || (key.May != 0 && !TenantPart.OfKey(Map, key).IsTenant);
+        bool seesAll = rights is not KeyRights(var key) || (key.May != 0 && !TenantPart.OfKey(Map, key).IsTenant);
         if (!seesAll) { HidePlaces(status); }
         return status;
     }

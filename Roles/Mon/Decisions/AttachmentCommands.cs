@@ -17,19 +17,6 @@ internal sealed class AttachmentCommands(MonFacts facts)
 {
     private ClusterMap Map => facts.Map;
 
-    /// <summary>Returns the right that a request needs. A map service needs only that for its I/O.</summary>
-    /// <returns>Null if the request's rule applies.</returns>
-    public static CommandRight? RightFor(ClusterMap map, ControlRequest request)
-    {
-        if (request.ImageAttach is { Machine.Length: > 0 } attach) { return Of(attach.Mode); }
-        if (request.ImageDetach is not { Number: not 0 } detach) { return null; }
-        AttachmentRecord? own =
-            map.TryGetImage(new ImageId(detach.Image), out ImageInfo? it) ? it.Attachments.Find(detach.Number) : null;
-        return own is null ? CommandRight.Read : own.ByMap ? Of(own.Mode) : null;
-
-        static CommandRight Of(AttachMode mode) => mode is AttachMode.ReadOnly ? CommandRight.Read : CommandRight.Write;
-    }
-
     public MonVerdict Attach(ImageAttachRequest request, LeaderTime now)
     {
         if (!Map.TryGetImage(new ImageId(request.Image), out ImageInfo? image) || !image.IsNamed)

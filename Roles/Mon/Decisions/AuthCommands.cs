@@ -1,3 +1,4 @@
+using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
@@ -149,15 +150,21 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         return Done(changes);
     }
 
+    /// <returns>Null unless a key may change both a tenant's pool and another; then the refusal.</returns>
+    public static MonVerdict? WhyTooWide(ClusterMap map, ClientInfo key, PoolId tenant) =>
+        !TenantPart.ServesAll(key) && key.Grants.Any(one => one.Changes && one.Pool == tenant)
+        && key.Grants.Any(one => one.Changes && one.Pool != tenant && map.TryGetPool(one.Pool!.Value, out _))
+            ? WrongState($"{key.Name} could change a tenant's pool and another one: outside its own pool, a tenant's "
+                + "key may only have --read") : null;
+
     /// <summary>Lists the clients. One that is no administrator sees itself.</summary>
-    /// <param name="caller">Null = may see all.</param>
-    public MonVerdict List(AuthListRequest request, ClientInfo? caller, long nowNanos)
+    public MonVerdict List(AuthListRequest request, Rights rights, long nowNanos)
     {
         AuthListResult result = new();
         int bytes = 0;
         foreach (ClientInfo client in Map.Clients.All)
         {
-            bool isSeen = caller is null or { IsAdmin: true } || caller.Name == client.Name;
+            bool isSeen = rights.IsAdmin || (rights is KeyRights(var own) && own.Name == client.Name);
             if (!isSeen || string.CompareOrdinal(client.Name, request.After) <= 0) { continue; }
             result.More = request.Paged && bytes >= MonLimits.PushBytes;
             if (result.More) { break; }
@@ -178,7 +185,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         {
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (changes.Entries.Count >= MonLimits.ClientsPerTransaction) { break; }
-            if (HostAccess.HasSpentMonitor(Map.Cluster!, client) && TryRead(client.Name, out AuthRecord host))
+            if (HostCommands.HasSpentMonitor(Map.Cluster!, client) && TryRead(client.Name, out AuthRecord host))
             {
                 host.NewMon = 0;
                 changes.Put(host);
@@ -267,7 +274,7 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         }
         return ClientInfo.TryRead(record.ToByteArray(), Map.Epoch, out ClientInfo key)
             && TenantPart.OfKey(Map, key) is { IsTenant: true } part
-            ? TenantCommands.WhyTooWide(Map, key, part.Pool) : null;
+            ? WhyTooWide(Map, key, part.Pool) : null;
     }
 
     private static MonVerdict TooManyRights() =>

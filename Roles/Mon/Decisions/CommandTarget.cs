@@ -2,7 +2,7 @@ using Fastblock.Native.Base;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>What a command concerns.</summary>
+/// <summary>An image or a pool that a command concerns.</summary>
 /// <param name="Doing">Verb for refusals, as in "resize".</param>
 /// <param name="Pool">Null = any pool, but a whole one.</param>
 /// <param name="Image">Null = all images of the pool.</param>
@@ -11,7 +11,4 @@ internal readonly record struct CommandTarget(string Doing, PoolId? Pool, ImageI
 {
     /// <summary>True if the caller has given a number, and may not know the name.</summary>
     public bool IsById { get; init; }
-
-    /// <summary>For a volume of a subsystem: the name that the caller has given to the subsystem.</summary>
-    public string? Subsystem { get; init; }
 }

@@ -11,8 +11,7 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// It refuses none: this monitor may no longer lead, or a change of the image may be under way.</summary>
 internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
 {
-    /// <param name="rights">Null = the caller may do everything.</param>
-    public MonVerdict Renew(ImagesRenewRequest request, ClientInfo? rights, string keyName, long nowNanos)
+    public MonVerdict Renew(ImagesRenewRequest request, Rights rights, string keyName, long nowNanos)
     {
         if (request.Renewals.Count > ClusterLimits.MaxRenewals
             || !UuidBytes.TryRead(request.Instance, out Guid instance))
@@ -28,7 +27,7 @@ internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
             one.Version = request.Version;
             bool isReader = one.Generation == 0;
             if (!facts.Map.TryGetImage(new ImageId(one.Image), out ImageInfo? image) || !image.IsNamed
-                || rights?.Allows(isReader ? AuthLevel.Read : AuthLevel.Write, image.Pool, image.Id) is false
+                || !rights.Allows(isReader ? AuthLevel.Read : AuthLevel.Write, image.Pool, image.Id)
                 || !(isReader ? TryReader(image, one, keyName, nowNanos) : TryOwner(image, one, instance, nowNanos)))
             {
                 result.AskSingly.Add((uint)i);

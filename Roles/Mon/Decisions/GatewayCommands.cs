@@ -23,8 +23,7 @@ internal sealed class GatewayCommands(MonFacts facts)
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
     /// <summary>Registers a gateway, renews it, or notes its end.</summary>
-    /// <param name="client">Null = the peer may do everything.</param>
-    public MonVerdict Announce(ControlRequest asked, ClientInfo? client, string keyName, long nowNanos, long wallMillis)
+    public MonVerdict Announce(ControlRequest asked, Rights rights, string keyName, long nowNanos, long wallMillis)
     {
         GatewayAnnounceRequest request = asked.GatewayAnnounce;
         List<NetAddress> addresses = [], rdma = [];
@@ -32,18 +31,18 @@ internal sealed class GatewayCommands(MonFacts facts)
         bool isKnown = Fabrics.TryGetGateway(request.Name, out GatewayInfo? known);
         bool isRenewal = isKnown && known!.Instance == instance;
         if (request.Stopping && !isRenewal) { return Answer(new ControlReply()); }
-        if (isKnown && !MayUse(client, known!))
+        if (isKnown && !MayUse(rights, known!))
         {
             return Refuse(ControlStatus.StatusExists, $"gateway {request.Name} has another key: give this one another "
                 + $"name, or have an administrator run 'fastblock subsystem forget {request.Name}'");
         }
-        if (!isRenewal && Fabrics.TryGetGatewayOf(instance, out GatewayInfo? other) && !MayUse(client, other))
+        if (!isRenewal && Fabrics.TryGetGatewayOf(instance, out GatewayInfo? other) && !MayUse(rights, other))
         {
             return Invalid("that is the uuid of another gateway");
         }
         bool isSamePlace = isKnown && AreSame(known!.Addresses, addresses) && AreSame(known.RdmaAddresses, rdma);
         if (isKnown && !isRenewal && WhyTaken(known!, instance, isSamePlace, nowNanos) is { } taken) { return taken; }
-        GatewayInfo? before = isKnown ? known : FindNumber(client);
+        GatewayInfo? before = isKnown ? known : FindNumber(rights);
         if (before is null)
         {
             return Refuse(ControlStatus.StatusFailed, (Fabrics.Gateways.Count < ClusterLimits.MaxGateways
@@ -57,7 +56,7 @@ internal sealed class GatewayCommands(MonFacts facts)
             Addresses = addresses,
             RdmaAddresses = rdma,
             Host = request.Host,
-            Client = client?.Name ?? "",
+            Client = rights is KeyRights(var own) ? own.Name : "",
             NeedsProof = request.NeedsProof && facts.Map.Cluster!.HasOwnLevel,
             IsAlive = !request.Stopping,
             IsStopped = request.Stopping,
@@ -106,9 +105,12 @@ internal sealed class GatewayCommands(MonFacts facts)
 
     /// <summary>True if a client may change the record of a gateway. Administrators, and the host of its name, could
     /// also have it forgotten.</summary>
-    private bool MayUse(ClientInfo? client, GatewayInfo gateway) => client is null || client.Name == gateway.Client
-        || client.IsAdmin || !facts.Map.Clients.TryGet(gateway.Client, out _)
-        || (client.Has(AuthRight.Host) && HostClients.HostOf(client.Name) == gateway.Name);
+    private bool MayUse(Rights rights, GatewayInfo gateway)
+    {
+        if (rights is not KeyRights(var key) || key.IsAdmin || key.Name == gateway.Client) { return true; }
+        bool isOfHost = key.Has(AuthRight.Host) && HostClients.HostOf(key.Name) == gateway.Name;
+        return isOfHost || !facts.Map.Clients.TryGet(gateway.Client, out _);
+    }
 
     private bool IsAlive(GatewayInfo gateway, long nowNanos) =>
         gateway.IsAlive && !facts.Gateways.IsSilent(gateway.Number, nowNanos);
@@ -174,16 +176,16 @@ internal sealed class GatewayCommands(MonFacts facts)
 
     /// <summary>Returns a new record with the lowest free number. If all numbers are taken, the one of the gateway that
     /// stopped longest ago is used again, unless it belongs to another key.</summary>
-    private GatewayInfo? FindNumber(ClientInfo? client)
+    private GatewayInfo? FindNumber(Rights rights)
     {
         GatewayInfo? oldest = null;
-        bool hasEnough = client is not null && !TenantPart.ServesAll(client)
+        bool hasEnough = rights is KeyRights(var client) && !TenantPart.ServesAll(client)
             && Fabrics.Gateways.Count(one => one.Client == client.Name) >= MostOfKey;
         for (uint number = 1; number <= ClusterLimits.MaxGateways; number++)
         {
             bool isTaken = Fabrics.TryGetGateway(number, out GatewayInfo? gateway);
             if (!isTaken && !hasEnough) { return new GatewayInfo { Number = number }; }
-            bool isFree = isTaken && gateway!.IsStopped && MayUse(client, gateway);
+            bool isFree = isTaken && gateway!.IsStopped && MayUse(rights, gateway);
             if (isFree && (oldest is null || gateway!.Changed < oldest.Changed)) { oldest = gateway; }
         }
         return oldest is null ? null : new GatewayInfo { Number = oldest.Number };

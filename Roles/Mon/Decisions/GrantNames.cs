@@ -57,6 +57,7 @@ internal sealed class GrantNames(MonFacts facts)
     {
         AuthRight.Admin => "admin",
         AuthRight.AddOsds => "add-osds",
+        AuthRight.Host => "host",
         AuthRight.Work => "work",
         _ => "see-status",
     };

@@ -7,6 +7,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.Settings;
 using Google.Protobuf;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
 
@@ -46,14 +47,24 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         return auth.Done(changes);
     }
 
+    /// <summary>True if a host's right to add a monitor has ended: its monitor has joined, or others have taken the
+    /// places. A new monitor gets all secrets of the cluster, so the right must not last.</summary>
+    public static bool HasSpentMonitor(ClusterInfo cluster, ClientInfo host)
+    {
+        if (host.NewMon == 0) { return false; }
+        MonInfo? own = cluster.FindMon(mon => mon.Address.ToString() == host.MonAddress);
+        return own is null ? MonsFile.MembersOf(cluster).Count >= HostClients.Monitors
+            : own.State is MonRecordState.MonMember && own.Id.Value >= host.NewMon;
+    }
+
     /// <summary>Makes a host's client, and ends the token in the same transaction.</summary>
-    /// <param name="caller">A token, the host itself or an administrator; null = the cluster asks for no key.</param>
-    public MonVerdict Join(HostJoinRequest request, ClientInfo? caller, long wallMillis)
+    /// <param name="rights">Those of a token, of the host itself or of an administrator.</param>
+    public MonVerdict Join(HostJoinRequest request, Rights rights, long wallMillis)
     {
         if (WhyNot(request, out string wanted) is { } wrong) { return Invalid(wrong); }
         string name = HostClients.NameOf(request.Host);
-        ClientInfo? token = caller is { IsToken: true } ? caller : null;
-        bool isAdmin = caller is null or { IsAdmin: true };
+        ClientInfo? token = rights is KeyRights({ IsToken: true } given) ? given : null;
+        bool isAdmin = rights.IsAdmin;
         bool isMember = PublicKey.TryRead(request.PublicKey.Span, out PublicKey key)
             && Map.Clients.TryFind(key, out ClientInfo? holder) && holder.Name == name;
         _ = Map.Clients.TryGet(name, out ClientInfo? old);

@@ -21,7 +21,7 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
     public static string KeyOf(string subsystem) => Secrets + subsystem;
 
     /// <summary>Lets a host connect that proves who it is, or changes its secrets.</summary>
-    public MonVerdict Set(HostSecretRequest request, ClientInfo? key)
+    public MonVerdict Set(HostSecretRequest request, Rights rights)
     {
         if (!subsystems.TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal))
         {
@@ -49,7 +49,7 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
                 + "key, too, or deny it first");
         }
         SortedSet<string> hosts = new(subsystem.Hosts, StringComparer.Ordinal) { given.Host };
-        subsystem = subsystems.Owners.ChangedBy(subsystem, key, letsIn: true);
+        subsystem = subsystems.Owners.ChangedBy(subsystem, rights, letsIn: true);
         return subsystems.Put(subsystem with { Hosts = [.. hosts] }, secrets);
     }
 

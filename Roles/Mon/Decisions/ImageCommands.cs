@@ -73,7 +73,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } refusal) { return refusal; }
         if (ReadMark(request.Unfinished, out UnfinishedRecord? mark) is { } wrong) { return wrong; }
         long growth = request.SizeBytes - (replaced?.SizeBytes ?? 0);
-        if (QuotaCommands.WhyNotProvision(Map, pool.Id, growth) is { } over) { return over; }
+        if (RequestChecks.WhyNotProvision(Map, pool.Id, growth) is { } over) { return over; }
         if (RequestChecks.WhyNoRoom(facts, "images") is { } full) { return full; }
         if (Map.ImageCount >= ClusterLimits.MaxImages)
         {
@@ -137,7 +137,7 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     private MonVerdict Grow(ImageInfo image, ImageResizeRequest request)
     {
         long more = request.SizeBytes - image.SizeBytes;
-        if (QuotaCommands.WhyNotProvision(Map, image.Pool, more) is { } over) { return over; }
+        if (RequestChecks.WhyNotProvision(Map, image.Pool, more) is { } over) { return over; }
         if (image.IsShrinking)
         {
             return Refuse(ControlStatus.StatusAgain,

@@ -60,7 +60,7 @@ internal sealed class ImageRemoval(MonFacts facts, ImageCommands images)
             TrashChange.Move when AttachmentRules.WhyNotChange(Map, image) is { } attached => attached,
             TrashChange.Move when WhyKept(image, now.Nanos) is { } kept => kept,
             TrashChange.Move => Move(image, request.GraceMs > 0 ? request.GraceMs : GraceOf(image), now),
-            TrashChange.Restore => QuotaCommands.WhyNotProvision(Map, image.Pool, image.SizeBytes)
+            TrashChange.Restore => RequestChecks.WhyNotProvision(Map, image.Pool, image.SizeBytes)
                 ?? Restore(image, request.Name.Length > 0 ? request.Name : image.Name),
             TrashChange.Remove when !request.Force && facts.Locks.IsInGrace(image.Trash!, now) => WrongState(
                 $"its grace time lasts until {WallTime.Format(image.Trash!.EndsMillis)}: --force removes it now"

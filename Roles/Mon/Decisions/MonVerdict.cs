@@ -25,6 +25,9 @@ internal readonly record struct MonVerdict(ControlReply Reply, MonChanges? Chang
         new(reply ?? new ControlReply(), changes);
 
     public static MonVerdict Refuse(ControlStatus status, string text) => new(ControlCodec.Reply(status, text), null);
+
+    public static MonVerdict Forbid(string text) => Refuse(ControlStatus.StatusPermission, text);
+
     public static MonVerdict Invalid(string text) => Refuse(ControlStatus.StatusInvalid, text);
 
     public static MonVerdict WrongState(string text) => Refuse(ControlStatus.StatusWrongState, text);

@@ -11,7 +11,7 @@ using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
-/// <summary>Decides the quotas of pools, and checks the sizes of images against them.</summary>
+/// <summary>Decides the quotas of pools.</summary>
 internal sealed class QuotaCommands(MonFacts facts, FullPools full)
 {
     public async ReactorTask<MonVerdict> SetAsync(PoolQuotaRequest request)
@@ -37,14 +37,4 @@ internal sealed class QuotaCommands(MonFacts facts, FullPools full)
         changes.Put(pool);
         return MonVerdict.Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, note));
     }
-
-    /// <returns>Null if the images of a pool may grow by these bytes, otherwise the refusal.</returns>
-    public static MonVerdict? WhyNotProvision(ClusterMap map, PoolId id, long bytes) =>
-        map.TryGetPool(id, out PoolInfo? pool) && pool.MaxProvisionedBytes > 0
-        && bytes > pool.MaxProvisionedBytes - map.ProvisionedBytesOf(id)
-            ? MonVerdict.WrongState($"{SizeText.Format(bytes)} more exceed the quota of pool {pool.Name}: its images "
-                + $"have {SizeText.Format(map.ProvisionedBytesOf(id))} of {SizeText.Format(pool.MaxProvisionedBytes)}; "
-                + $"remove some, or an administrator raises it with 'fastblock pool set {pool.Name} --max-provisioned "
-                + $"{SizeText.FormatAtLeast(map.ProvisionedBytesOf(id) + bytes)}'")
-                .With(ErrorCode.QuotaExceeded) : null;
 }

@@ -1,8 +1,10 @@
 using System;
+using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Pg;
 
 namespace Fastblock.Roles.Mon.Decisions;
@@ -32,6 +34,16 @@ internal static class RequestChecks
             : MonVerdict.WrongState($"the monitor's device is too small for more {what}: see MON_STORE in "
                 + "'fastblock health'").With(ErrorCode.NoSpace);
     }
+
+    /// <returns>Null if the images of a pool may grow by these bytes, otherwise the refusal.</returns>
+    public static MonVerdict? WhyNotProvision(ClusterMap map, PoolId id, long bytes) =>
+        map.TryGetPool(id, out PoolInfo? pool) && pool.MaxProvisionedBytes > 0
+        && bytes > pool.MaxProvisionedBytes - map.ProvisionedBytesOf(id)
+            ? MonVerdict.WrongState($"{SizeText.Format(bytes)} more exceed the quota of pool {pool.Name}: its images "
+                + $"have {SizeText.Format(map.ProvisionedBytesOf(id))} of {SizeText.Format(pool.MaxProvisionedBytes)}; "
+                + $"remove some, or an administrator raises it with 'fastblock pool set {pool.Name} --max-provisioned "
+                + $"{SizeText.FormatAtLeast(map.ProvisionedBytesOf(id) + bytes)}'")
+                .With(ErrorCode.QuotaExceeded) : null;
 
     /// <summary>True if a device belongs to this cluster, or to none yet.</summary>
     public static bool IsOurCluster(ClusterInfo cluster, Google.Protobuf.ByteString uuid, out string wrong)

@@ -5,6 +5,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
+using Fastblock.Roles.Mon.Backups;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Reports;
@@ -14,6 +15,7 @@ using Fastblock.Roles.Mon.Upkeep;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using static Fastblock.Roles.Mon.Decisions.MonVerdict;
+using Case = Fastblock.Net.Proto.ControlRequest.CommandOneofCase;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
@@ -31,7 +33,7 @@ internal sealed class RequestDispatcher
     private readonly OsdAdminCommands _osdAdmin;
     private readonly OsdRemoval _osdRemoval;
     private readonly ClusterCommands _cluster;
-    private readonly BackupCommands _backups;
+    private readonly BackupCommands _monBackups;
     private readonly RestartCommands _restarts;
     private readonly ConfigCommands _config;
     private readonly PoolCommands _pools;
@@ -55,7 +57,14 @@ internal sealed class RequestDispatcher
     private readonly LabelCommands _labels;
     private readonly GroupCommands _groups;
     private readonly ScheduleCommands _schedules;
-    private readonly BackupRequests _series;
+    private readonly SeriesTargets _seriesTargets;
+    private readonly RepoCommands _repos;
+    private readonly PlanCommands _plans;
+    private readonly BackupLists _backupLists;
+    private readonly SeriesCommands _series;
+    private readonly JobGrants _jobGrants;
+    private readonly JobSteps _jobSteps;
+    private readonly SiteDescriber _site;
     private readonly SubsystemCommands _subsystems;
     private readonly HostSecretCommands _hostSecrets;
     private readonly GatewayCommands _gateways;
@@ -75,7 +84,7 @@ internal sealed class RequestDispatcher
         _osdAdmin = new OsdAdminCommands(facts, upkeep.Osds);
         _osdRemoval = new OsdRemoval(facts, upkeep.Leaderless, pgMaker);
         _cluster = new ClusterCommands(facts);
-        _backups = new BackupCommands(facts);
+        _monBackups = new BackupCommands(facts);
         _restarts = new RestartCommands(facts);
         _config = new ConfigCommands(facts);
         _pools = new PoolCommands(facts, pgMaker, ids, prng);
@@ -100,7 +109,14 @@ internal sealed class RequestDispatcher
         _labels = new LabelCommands(facts);
         _groups = new GroupCommands(facts);
         _schedules = new ScheduleCommands(facts, upkeep.Schedules);
-        _series = new BackupRequests(facts, upkeep.Backups, _snapshots, _images, _owners);
+        _seriesTargets = upkeep.Backups.Targets;
+        _repos = new RepoCommands(facts, _seriesTargets);
+        _plans = new PlanCommands(facts, _seriesTargets);
+        _backupLists = new BackupLists(facts, _seriesTargets);
+        _series = new SeriesCommands(facts, _seriesTargets, _backupLists);
+        _jobGrants = new JobGrants(facts, _seriesTargets, upkeep.Backups.Queue);
+        _jobSteps = new JobSteps(facts, _seriesTargets, new MirrorSteps(facts, _images));
+        _site = new SiteDescriber(facts, _seriesTargets);
         _subsystems = new SubsystemCommands(facts, prng);
         _hostSecrets = new HostSecretCommands(facts, _subsystems);
         _gateways = new GatewayCommands(facts);
@@ -131,11 +147,13 @@ internal sealed class RequestDispatcher
         {
             return Refuse(ControlStatus.StatusInvalid, "client_instance is not a uuid");
         }
-        // This refusal is not remembered, so it gets no ticket.
-        if (Access.Find(caller, out ClientInfo? rights) is { } stranger) { return stranger; }
-        MonVerdict verdict = await DecideOnceAsync(request, caller, rights, client, new(nowNanos, wallMillis));
-        if (_facts.UsesTicket(request)) { verdict.Reply.Ticket = _facts.Answers.IssueTicket(); }
-        return verdict;
+        return Access.Find(caller) switch
+        {
+            // This refusal is not remembered, so it gets no ticket.
+            MonVerdict refusal => refusal,
+            Rights rights =>
+                WithTicket(request, await DecideOnceAsync(request, caller, rights, client, new(nowNanos, wallMillis))),
+        };
     }
 
     /// <summary>Notes that the changes of a command are committed. The store may drop its outcome before the tickets of
@@ -155,8 +173,14 @@ internal sealed class RequestDispatcher
         refusal.Ticket = _facts.Answers.IssueTicket();
     }
 
+    private MonVerdict WithTicket(ControlRequest request, MonVerdict verdict)
+    {
+        if (_facts.UsesTicket(request)) { verdict.Reply.Ticket = _facts.Answers.IssueTicket(); }
+        return verdict;
+    }
+
     /// <summary>Decides a command, unless another of its attempts has been answered, or may have been.</summary>
-    private async ReactorTask<MonVerdict> DecideOnceAsync(ControlRequest request, Caller caller, ClientInfo? rights,
+    private async ReactorTask<MonVerdict> DecideOnceAsync(ControlRequest request, Caller caller, Rights rights,
         Guid client, LeaderTime now)
     {
         string key = NameOf(caller);
@@ -173,7 +197,7 @@ internal sealed class RequestDispatcher
         // An answer that was too large to keep is made again, but its command may change nothing any more.
         ControlReply? answer = _facts.Answers.Find(client, request, key, out bool isFinal);
         MonVerdict verdict = isFinal ? AnswerAgain(answer!, request, caller, rights)
-            : await DecideAsync(request, caller, rights, now.Nanos, now.WallMillis);
+            : await DecideAsync(request, caller, rights, now);
         if (verdict.Changes is { IsEmpty: false } changes)
         {
             if (answer is null)
@@ -197,7 +221,7 @@ internal sealed class RequestDispatcher
     }
 
     /// <summary>Repeats an earlier answer. A reservation's record may have been left out of it.</summary>
-    private MonVerdict AnswerAgain(ControlReply reply, ControlRequest request, Caller caller, ClientInfo? rights)
+    private MonVerdict AnswerAgain(ControlReply reply, ControlRequest request, Caller caller, Rights rights)
     {
         if (reply.ReservationResult is { Record: null } result && request.Reservation is { } asked
             && Access.WhyNot(request, caller, rights) is null)
@@ -207,26 +231,26 @@ internal sealed class RequestDispatcher
         return Answer(reply);
     }
 
-    private async ReactorTask<MonVerdict> DecideAsync(ControlRequest request, Caller caller, ClientInfo? rights,
-        long nowNanos, long wallMillis)
+    private async ReactorTask<MonVerdict> DecideAsync(ControlRequest request, Caller caller, Rights rights,
+        LeaderTime now)
     {
-        if (rights is null || !MapView.IsLimited(rights))
+        if (rights is not KeyRights(var key) || !MapView.IsLimited(key))
         {
-            return await DecideByNamesAsync(request, caller, rights, nowNanos, wallMillis);
+            return await DecideByNamesAsync(request, caller, rights, now);
         }
-        AliasedCommands aliases = new(_facts, nowNanos);
-        MonVerdict verdict = await DecideByNamesAsync(aliases.Resolve(request), caller, rights, nowNanos, wallMillis);
+        AliasedCommands aliases = new(_facts, now.Nanos);
+        MonVerdict verdict = await DecideByNamesAsync(aliases.Resolve(request), caller, rights, now);
         aliases.Hide(verdict.Reply);
         return verdict;
     }
 
-    private async ReactorTask<MonVerdict> DecideByNamesAsync(ControlRequest request, Caller caller, ClientInfo? rights,
-        long nowNanos, long wallMillis)
+    private async ReactorTask<MonVerdict> DecideByNamesAsync(ControlRequest request, Caller caller, Rights rights,
+        LeaderTime now)
     {
         if (Access.WhyNot(request, caller, rights) is { } refusal) { return refusal; }
-        if (_split.WhyNot(request, caller, rights, nowNanos) is { } split) { return split; }
-        if (_standbys.WhyNot(request, rights, nowNanos) is { } mirrored) { return mirrored; }
-        MonVerdict verdict = await DispatchAsync(request, caller, rights, nowNanos, wallMillis);
+        if (_split.WhyNot(request, caller, rights, now.Nanos) is { } split) { return split; }
+        if (_standbys.WhyNot(request, rights, now.Nanos) is { } mirrored) { return mirrored; }
+        MonVerdict verdict = await DispatchAsync(request, caller, rights, now);
         return _guard.WhyNot(verdict.Changes, rights) ?? verdict;
     }
 
@@ -250,173 +274,188 @@ internal sealed class RequestDispatcher
         return Answer(new ControlReply());
     }
 
-    private static MapView View(ClientInfo? rights) => rights is null ? MapView.All : MapView.Of(rights);
-
     /// <summary>A tenant does not see who else uses a common template.</summary>
-    private MapView ViewOfUsers(ClientInfo? rights) =>
-        TenantPart.OfKey(_facts.Map, rights) is { IsTenant: true } own && !Sabotage.Is(SabotageKind.TenantSeesReaders)
-            ? View(rights! with { Grants = [.. rights.Grants.Where(grant => grant.Pool == own.Pool)] }) : View(rights);
+    private MapView ViewOfUsers(Rights rights)
+    {
+        if (rights is not KeyRights(var key) || Sabotage.Is(SabotageKind.TenantSeesReaders)) { return rights.View; }
+        TenantPart own = TenantPart.OfKey(_facts.Map, key);
+        if (!own.IsTenant) { return rights.View; }
+        return MapView.Of(key with { Grants = [.. key.Grants.Where(grant => grant.Pool == own.Pool)] });
+    }
 
     /// <summary>Returns the name to keep in records; none while the cluster uses no keys.</summary>
     public string NameOf(Caller caller) => _facts.Map.Cluster!.Auth is AuthMode.AuthOff ? "" : caller.Name;
 
-    private async ReactorTask<MonVerdict> DispatchAsync(ControlRequest request, Caller caller, ClientInfo? rights,
-        long nowNanos, long wallMillis) => request.CommandCase switch
+    /// <summary>Takes a request to its decision. There is no default, so a new request does not compile without
+    /// one.</summary>
+#pragma warning disable CS8524 // numbers without a name: the parser makes None of unknown commands
+    private async ReactorTask<MonVerdict> DispatchAsync(ControlRequest request, Caller caller, Rights rights,
+        LeaderTime now) => request.CommandCase switch
         {
-            ControlRequest.CommandOneofCase.Status => Answer(
-                new ControlReply { StatusResult = await _reports.StatusAsync(View(rights), nowNanos) }),
-            ControlRequest.CommandOneofCase.Health => Answer(
-                new ControlReply { HealthResult = await _reports.HealthAsync(View(rights), nowNanos) }),
-            ControlRequest.CommandOneofCase.Df when request.Df.LeavingHost.Length > 0
-                && !new RoomForecast(_facts).IsPossible =>
+            // Reports
+            Case.Status => Answer(new() { StatusResult = await _reports.StatusAsync(rights.View, now.Nanos) }),
+            Case.Health => Answer(new() { HealthResult = await _reports.HealthAsync(rights.View, now.Nanos) }),
+            Case.Events =>
+                Answer(new() { EventsResult = await EventStore.ListAsync(_facts, request.Events, rights.View) }),
+            Case.Df when request.Df.LeavingHost.Length > 0 && !new RoomForecast(_facts).IsPossible =>
                 Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet"),
-            ControlRequest.CommandOneofCase.Df => Answer(new ControlReply
-            {
-                DfResult = await _reports.DfAsync(View(rights), request.Df.LeavingHost, request.Df.WithRoom),
-            }),
-            ControlRequest.CommandOneofCase.PgStats => Answer(
-                new ControlReply
-                {
-                    PgStatsResult = await _reports.PgStatsAsync(request.PgStats, View(rights), nowNanos),
-                }),
-            ControlRequest.CommandOneofCase.SessionList => Answer(new ControlReply
+            Case.Df => Answer(
+                new() { DfResult = await _reports.DfAsync(rights.View, request.Df.LeavingHost, request.Df.WithRoom) }),
+            Case.PgStats =>
+                Answer(new() { PgStatsResult = await _reports.PgStatsAsync(request.PgStats, rights.View, now.Nanos) }),
+            Case.SessionList => Answer(new()
             {
                 SessionListResult =
-                    await new SessionReport(_facts, ViewOfUsers(rights), nowNanos).MakeAsync(request.SessionList),
+                    await new SessionReport(_facts, ViewOfUsers(rights), now.Nanos).MakeAsync(request.SessionList),
             }),
-            ControlRequest.CommandOneofCase.Events => Answer(
-                new ControlReply { EventsResult = await EventStore.ListAsync(_facts, request.Events, View(rights)) }),
-            ControlRequest.CommandOneofCase.TopImages => Answer(new ControlReply
+            Case.TopImages => Answer(new()
             {
-                TopResult = await _reports.Load.ImagesAsync(request.TopImages, ViewOfUsers(rights), nowNanos),
+                TopResult = await _reports.Load.ImagesAsync(request.TopImages, ViewOfUsers(rights), now.Nanos),
             }),
-            ControlRequest.CommandOneofCase.TopOsds => Answer(
-                new ControlReply { TopResult = await _reports.Load.OsdsAsync(request.TopOsds) }),
-            ControlRequest.CommandOneofCase.Overview => Answer(
-                new ControlReply { OverviewResult = await _reports.Overview.MakeAsync(nowNanos) }),
-            ControlRequest.CommandOneofCase.MonMetrics => NoteMetrics(request.MonMetrics),
-            ControlRequest.CommandOneofCase.OsdNew => _osds.New(request.OsdNew, nowNanos),
-            ControlRequest.CommandOneofCase.DefaultShards =>
-                ShardCounts.SetDefault(_facts, request.DefaultShards),
-            ControlRequest.CommandOneofCase.OsdBoot => await _osds.BootAsync(request.OsdBoot, nowNanos),
-            ControlRequest.CommandOneofCase.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, nowNanos),
-            ControlRequest.CommandOneofCase.OsdStop => _osds.Stop(request.OsdStop),
-            ControlRequest.CommandOneofCase.PairPermit => _permits.Grant(request.PairPermit, nowNanos, wallMillis),
-            ControlRequest.CommandOneofCase.OsdMark => _osdAdmin.Mark(request.OsdMark, nowNanos),
-            ControlRequest.CommandOneofCase.OsdReweight => _osdAdmin.Reweight(request.OsdReweight),
-            ControlRequest.CommandOneofCase.OsdMove => _osdAdmin.Move(request.OsdMove),
-            ControlRequest.CommandOneofCase.OsdRemake =>
-                await new OsdRemaking(_facts, _osds).DecideAsync(request.OsdRemake, nowNanos),
-            ControlRequest.CommandOneofCase.OsdRemove =>
-                await _osdRemoval.RemoveAsync(request.OsdRemove, nowNanos, wallMillis),
-            ControlRequest.CommandOneofCase.ClusterFlags => _cluster.SetFlags(request.ClusterFlags),
-            ControlRequest.CommandOneofCase.ClusterElection => _cluster.SetElectionTime(request.ClusterElection),
-            ControlRequest.CommandOneofCase.MonAdd => _cluster.MonAdd(request.MonAdd),
-            ControlRequest.CommandOneofCase.MonRemove => _cluster.MonRemove(request.MonRemove),
-            ControlRequest.CommandOneofCase.MonBackup => _backups.Page(request.MonBackup, wallMillis),
-            ControlRequest.CommandOneofCase.Turn => _restarts.Turn(request.Turn, nowNanos, wallMillis),
-            ControlRequest.CommandOneofCase.OkToStop => await _restarts.OkToStopAsync(request.OkToStop, nowNanos),
-            ControlRequest.CommandOneofCase.Versions => Answer(
-                new ControlReply { VersionsResult = await ServerList.VersionsAsync(_facts, View(rights), nowNanos) }),
-            ControlRequest.CommandOneofCase.ServerReport =>
-                _config.Report(request.ServerReport, caller, NameOf(caller), nowNanos),
-            ControlRequest.CommandOneofCase.ConfigSet => await _config.SetAsync(request.ConfigSet),
-            ControlRequest.CommandOneofCase.ConfigList => await _config.ListAsync(request.ConfigList, nowNanos),
-            ControlRequest.CommandOneofCase.PoolCreate => await _pools.CreateAsync(request.PoolCreate, wallMillis),
-            ControlRequest.CommandOneofCase.PoolCreateOfClass =>
-                await _pools.CreateAsync(request.PoolCreateOfClass, wallMillis),
-            ControlRequest.CommandOneofCase.PoolSet =>
-                await _poolChange.SetAsync(request.PoolSet, new(nowNanos, wallMillis)),
-            ControlRequest.CommandOneofCase.PoolRemove => await _pools.RemoveAsync(request.PoolRemove),
-            ControlRequest.CommandOneofCase.PoolEmpty => await new PoolEmptying(_facts, _pools, _subsystems, Removal)
-                .StepAsync(request.PoolEmpty, new(nowNanos, wallMillis)),
-            ControlRequest.CommandOneofCase.PoolTenant => _tenants.Set(request.PoolTenant),
-            ControlRequest.CommandOneofCase.PoolParts => _tenants.List(request.PoolParts, rights),
-            ControlRequest.CommandOneofCase.PoolQuota => await _quotas.SetAsync(request.PoolQuota),
-            ControlRequest.CommandOneofCase.PgRecover =>
-                await _lostMajority.RecoverAsync(request.PgRecover, nowNanos, wallMillis),
-            ControlRequest.CommandOneofCase.ImageCreate or ControlRequest.CommandOneofCase.ImageCreateEncrypted
-                or ControlRequest.CommandOneofCase.ImageCreateUnfinished
-                or ControlRequest.CommandOneofCase.ImageCreateShared =>
-                _images.Create(request, new(nowNanos, wallMillis)),
-            ControlRequest.CommandOneofCase.ImageResize => _images.Resize(request.ImageResize),
-            ControlRequest.CommandOneofCase.ImageRename => _images.Rename(request.ImageRename),
-            ControlRequest.CommandOneofCase.ImageRemove =>
-                Removal.Remove(request.ImageRemove, new(nowNanos, wallMillis)),
-            ControlRequest.CommandOneofCase.ImageKeys => _imageKeys.List(request.ImageKeys),
-            ControlRequest.CommandOneofCase.ImageKeyChange =>
-                _imageKeys.Change(request.ImageKeyChange, new(nowNanos, wallMillis)),
-            ControlRequest.CommandOneofCase.ImageAcquire =>
-                _owners.Acquire(request.ImageAcquire, NameOf(caller), nowNanos, wallMillis),
-            ControlRequest.CommandOneofCase.ImageRelease => _owners.Release(request.ImageRelease),
-            ControlRequest.CommandOneofCase.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(caller), nowNanos),
-            ControlRequest.CommandOneofCase.ImagesRenew => caller.Role is PeerRole.Client
-                ? _renewals.Renew(request.ImagesRenew, rights, NameOf(caller), nowNanos)
-                : Refuse(ControlStatus.StatusPermission, "only clients open images"),
-            ControlRequest.CommandOneofCase.SubsystemCreate =>
-                _subsystems.Create(request.SubsystemCreate, rights, wallMillis),
-            ControlRequest.CommandOneofCase.SubsystemSet => _subsystems.Set(request.SubsystemSet),
-            ControlRequest.CommandOneofCase.SubsystemRemove => _subsystems.Remove(request.SubsystemRemove),
-            ControlRequest.CommandOneofCase.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
-            ControlRequest.CommandOneofCase.NamespaceRemove => _subsystems.Remove(request.NamespaceRemove),
-            ControlRequest.CommandOneofCase.ImageOffer => _subsystems.Offer(request.ImageOffer),
-            ControlRequest.CommandOneofCase.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost, rights),
-            ControlRequest.CommandOneofCase.HostSecret => _hostSecrets.Set(request.HostSecret, rights),
-            ControlRequest.CommandOneofCase.HostSecrets => _hostSecrets.List(request.HostSecrets),
-            ControlRequest.CommandOneofCase.GatewayForget => _gateways.Forget(request.GatewayForget, nowNanos),
-            ControlRequest.CommandOneofCase.GatewayAnnounce =>
-                _gateways.Announce(request, rights, NameOf(caller), nowNanos, wallMillis),
-            ControlRequest.CommandOneofCase.Withdrawal =>
-                new Withdrawals(_facts).Settle(request.Withdrawal, rights, nowNanos),
-            ControlRequest.CommandOneofCase.Reservation => _reservations.Change(request.Reservation),
-            ControlRequest.CommandOneofCase.HostToken => _hosts.Token(request.HostToken, wallMillis),
-            ControlRequest.CommandOneofCase.HostJoin => _hosts.Join(request.HostJoin, rights, wallMillis),
-            ControlRequest.CommandOneofCase.NodeKey => _nodeKeys.Sign(request.NodeKey, caller),
-            ControlRequest.CommandOneofCase.AuthAdd => _auth.Add(request.AuthAdd, wallMillis),
-            ControlRequest.CommandOneofCase.AuthRecover => _auth.Recover(request.AuthRecover, wallMillis),
-            ControlRequest.CommandOneofCase.AuthRemove => await _auth.RemoveAsync(request.AuthRemove),
-            ControlRequest.CommandOneofCase.AuthRights => await _auth.SetRightsAsync(request.AuthRights),
-            ControlRequest.CommandOneofCase.AuthRotate => _auth.Rotate(request.AuthRotate, wallMillis),
-            ControlRequest.CommandOneofCase.AuthList => _auth.List(request.AuthList, rights, nowNanos),
-            ControlRequest.CommandOneofCase.AuthMode => _authMode.SetMode(request.AuthMode, wallMillis),
-            ControlRequest.CommandOneofCase.AuthStatus => _authMode.Status(),
-            ControlRequest.CommandOneofCase.SnapshotCreate =>
-                await _snapshots.CreateAsync(request, NameOf(caller), nowNanos),
-            ControlRequest.CommandOneofCase.Find =>
-                await new ImageSearch(_facts, _snapshots, request.Find, View(rights))
-                    .RunAsync(new(nowNanos, wallMillis)),
-            _ => await _series.DecideAsync(request, rights, NameOf(caller), new(nowNanos, wallMillis))
-                ?? DispatchServices(request, caller, rights, new LeaderTime(nowNanos, wallMillis)),
-        };
+            Case.TopOsds => Answer(new() { TopResult = await _reports.Load.OsdsAsync(request.TopOsds) }),
+            Case.Overview => Answer(new() { OverviewResult = await _reports.Overview.MakeAsync(now.Nanos) }),
+            Case.Versions =>
+                Answer(new() { VersionsResult = await ServerList.VersionsAsync(_facts, rights.View, now.Nanos) }),
+            Case.MonMetrics => NoteMetrics(request.MonMetrics),
 
-    private MonVerdict DispatchServices(ControlRequest request, Caller caller, ClientInfo? rights, LeaderTime now) =>
-        request.CommandCase switch
-        {
-            ControlRequest.CommandOneofCase.Gates => _snapshots.NoteGates(request.Gates, caller, rights),
-            ControlRequest.CommandOneofCase.SnapshotList => _snapshots.List(request.SnapshotList, View(rights), now),
-            ControlRequest.CommandOneofCase.SnapshotRemove => _snapshots.Remove(request.SnapshotRemove, rights, now),
-            ControlRequest.CommandOneofCase.SnapshotRename =>
-                _snapshots.Rename(request.SnapshotRename, NameOf(caller), now),
-            ControlRequest.CommandOneofCase.SnapshotLock => _snapshots.Lock(request.SnapshotLock, rights, now),
-            ControlRequest.CommandOneofCase.LabelChange => _labels.Change(request.LabelChange),
-            ControlRequest.CommandOneofCase.LabelGet => _labels.Get(request.LabelGet, View(rights)),
-            ControlRequest.CommandOneofCase.ImageResizeById => _images.Resize(request.ImageResizeById),
-            ControlRequest.CommandOneofCase.ImageRenameById => _images.Rename(request.ImageRenameById),
-            ControlRequest.CommandOneofCase.ImageRemoveById => Removal.Remove(request.ImageRemoveById, now),
-            ControlRequest.CommandOneofCase.GroupChange => _groups.Change(request.GroupChange),
-            ControlRequest.CommandOneofCase.GroupList => _groups.List(request.GroupList, View(rights)),
-            ControlRequest.CommandOneofCase.ScheduleChange => _schedules.Change(request.ScheduleChange, now),
-            ControlRequest.CommandOneofCase.SchedulePause => _schedules.Pause(request.SchedulePause),
-            ControlRequest.CommandOneofCase.ScheduleList => _schedules.List(View(rights)),
-            ControlRequest.CommandOneofCase.ImageProgress => _owners.Progress(request.ImageProgress, now.Nanos),
-            ControlRequest.CommandOneofCase.Trash => Removal.Change(request.Trash, now),
-            ControlRequest.CommandOneofCase.PoolKeep => _poolChange.Keep(request.PoolKeep),
-            ControlRequest.CommandOneofCase.ImageFlatten => _clones.Flatten(request.ImageFlatten),
-            ControlRequest.CommandOneofCase.ImageWriters => _writers.Allow(request.ImageWriters, now),
-            ControlRequest.CommandOneofCase.ImageAttach => _attachments.Attach(request.ImageAttach, now),
-            ControlRequest.CommandOneofCase.ImageDetach => _attachments.Detach(request.ImageDetach),
-            ControlRequest.CommandOneofCase.ImageLimit => _limits.OfImage(request.ImageLimit),
-            ControlRequest.CommandOneofCase.PoolLimit => _limits.OfPool(request.PoolLimit),
-            _ => Answer(UnknownRequest.Reply()),
+            // The cluster and its monitors
+            Case.ClusterFlags => _cluster.SetFlags(request.ClusterFlags),
+            Case.ClusterElection => _cluster.SetElectionTime(request.ClusterElection),
+            Case.MonAdd => _cluster.MonAdd(request.MonAdd),
+            Case.MonRemove => _cluster.MonRemove(request.MonRemove),
+            Case.MonBackup => _monBackups.Page(request.MonBackup, now.WallMillis),
+            Case.Turn => _restarts.Turn(request.Turn, now.Nanos, now.WallMillis),
+            Case.OkToStop => await _restarts.OkToStopAsync(request.OkToStop, now.Nanos),
+            Case.ServerReport => _config.Report(request.ServerReport, caller, NameOf(caller), now.Nanos),
+            Case.ConfigSet => await _config.SetAsync(request.ConfigSet),
+            Case.ConfigList => await _config.ListAsync(request.ConfigList, now.Nanos),
+
+            // OSDs
+            Case.OsdNew => _osds.New(request.OsdNew, now.Nanos),
+            Case.OsdBoot => await _osds.BootAsync(request.OsdBoot, now.Nanos),
+            Case.OsdHeartbeat => _osds.Heartbeat(request.OsdHeartbeat, now.Nanos),
+            Case.OsdStop => _osds.Stop(request.OsdStop),
+            Case.PairPermit => _permits.Grant(request.PairPermit, now.Nanos, now.WallMillis),
+            Case.OsdMark => _osdAdmin.Mark(request.OsdMark, now.Nanos),
+            Case.OsdReweight => _osdAdmin.Reweight(request.OsdReweight),
+            Case.OsdMove => _osdAdmin.Move(request.OsdMove),
+            Case.OsdRemake => await new OsdRemaking(_facts, _osds).DecideAsync(request.OsdRemake, now.Nanos),
+            Case.OsdRemove => await _osdRemoval.RemoveAsync(request.OsdRemove, now.Nanos, now.WallMillis),
+            Case.DefaultShards => ShardCounts.SetDefault(_facts, request.DefaultShards),
+
+            // Keys and hosts
+            Case.AuthAdd => _auth.Add(request.AuthAdd, now.WallMillis),
+            Case.AuthRecover => _auth.Recover(request.AuthRecover, now.WallMillis),
+            Case.AuthRemove => await _auth.RemoveAsync(request.AuthRemove),
+            Case.AuthRights => await _auth.SetRightsAsync(request.AuthRights),
+            Case.AuthRotate => _auth.Rotate(request.AuthRotate, now.WallMillis),
+            Case.AuthList => _auth.List(request.AuthList, rights, now.Nanos),
+            Case.AuthMode => _authMode.SetMode(request.AuthMode, now.WallMillis),
+            Case.AuthStatus => _authMode.Status(),
+            Case.NodeKey => _nodeKeys.Sign(request.NodeKey, caller),
+            Case.HostToken => _hosts.Token(request.HostToken, now.WallMillis),
+            Case.HostJoin => _hosts.Join(request.HostJoin, rights, now.WallMillis),
+
+            // Pools
+            Case.PoolCreate => await _pools.CreateAsync(request.PoolCreate, now.WallMillis),
+            Case.PoolCreateOfClass => await _pools.CreateAsync(request.PoolCreateOfClass, now.WallMillis),
+            Case.PoolSet => await _poolChange.SetAsync(request.PoolSet, now),
+            Case.PoolKeep => _poolChange.Keep(request.PoolKeep),
+            Case.PoolRemove => await _pools.RemoveAsync(request.PoolRemove),
+            Case.PoolEmpty =>
+                await new PoolEmptying(_facts, _pools, _subsystems, Removal).StepAsync(request.PoolEmpty, now),
+            Case.PoolLimit => _limits.OfPool(request.PoolLimit),
+            Case.PoolQuota => await _quotas.SetAsync(request.PoolQuota),
+            Case.PoolTenant => _tenants.Set(request.PoolTenant),
+            Case.PoolParts => _tenants.List(request.PoolParts, rights),
+            Case.PgRecover => await _lostMajority.RecoverAsync(request.PgRecover, now.Nanos, now.WallMillis),
+
+            // Making and changing images
+            Case.ImageCreate or Case.ImageCreateEncrypted or Case.ImageCreateUnfinished or Case.ImageCreateShared =>
+                _images.Create(request, now),
+            Case.ImageResize => _images.Resize(request.ImageResize),
+            Case.ImageResizeById => _images.Resize(request.ImageResizeById),
+            Case.ImageRename => _images.Rename(request.ImageRename),
+            Case.ImageRenameById => _images.Rename(request.ImageRenameById),
+            Case.ImageRemove => Removal.Remove(request.ImageRemove, now),
+            Case.ImageRemoveById => Removal.Remove(request.ImageRemoveById, now),
+            Case.Trash => Removal.Change(request.Trash, now),
+            Case.ImageFlatten => _clones.Flatten(request.ImageFlatten),
+            Case.ImageWriters => _writers.Allow(request.ImageWriters, now),
+            Case.ImageKeyChange => _imageKeys.Change(request.ImageKeyChange, now),
+            Case.ImageLimit => _limits.OfImage(request.ImageLimit),
+            Case.LabelChange => _labels.Change(request.LabelChange),
+            Case.LabelGet => _labels.Get(request.LabelGet, rights.View),
+            Case.Find => await new ImageSearch(_facts, _snapshots, request.Find, rights.View).RunAsync(now),
+
+            // Using images
+            Case.ImageKeys => _imageKeys.List(request.ImageKeys),
+            Case.ImageAcquire => _owners.Acquire(request.ImageAcquire, NameOf(caller), now.Nanos, now.WallMillis),
+            Case.ImageRelease => _owners.Release(request.ImageRelease),
+            Case.ImageRenew => _owners.Renew(request.ImageRenew, NameOf(caller), now.Nanos),
+            Case.ImagesRenew when caller.Role is not PeerRole.Client => Forbid("only clients open images"),
+            Case.ImagesRenew => _renewals.Renew(request.ImagesRenew, rights, NameOf(caller), now.Nanos),
+            Case.ImageProgress => _owners.Progress(request.ImageProgress, now.Nanos),
+            Case.ImageAttach => _attachments.Attach(request.ImageAttach, now),
+            Case.ImageDetach => _attachments.Detach(request.ImageDetach),
+
+            // Snapshots
+            Case.SnapshotCreate => await _snapshots.CreateAsync(request, NameOf(caller), now.Nanos),
+            Case.Gates => _snapshots.NoteGates(request.Gates, caller, rights),
+            Case.SnapshotList => _snapshots.List(request.SnapshotList, rights.View, now),
+            Case.SnapshotRemove => _snapshots.Remove(request.SnapshotRemove, rights, now),
+            Case.SnapshotRename => _snapshots.Rename(request.SnapshotRename, NameOf(caller), now),
+            Case.SnapshotLock => _snapshots.Lock(request.SnapshotLock, rights, now),
+            Case.GroupChange => _groups.Change(request.GroupChange),
+            Case.GroupList => _groups.List(request.GroupList, rights.View),
+            Case.ScheduleChange => _schedules.Change(request.ScheduleChange, now),
+            Case.SchedulePause => _schedules.Pause(request.SchedulePause),
+            Case.ScheduleList => _schedules.List(rights.View),
+
+            // NVMe over Fabrics
+            Case.SubsystemCreate => _subsystems.Create(request.SubsystemCreate, rights, now.WallMillis),
+            Case.SubsystemSet => _subsystems.Set(request.SubsystemSet),
+            Case.SubsystemRemove => _subsystems.Remove(request.SubsystemRemove),
+            Case.SubsystemHost => _subsystems.ChangeHost(request.SubsystemHost, rights),
+            Case.NamespaceAdd => _subsystems.Add(request.NamespaceAdd),
+            Case.NamespaceRemove => _subsystems.Remove(request.NamespaceRemove),
+            Case.ImageOffer => _subsystems.Offer(request.ImageOffer),
+            Case.HostSecret => _hostSecrets.Set(request.HostSecret, rights),
+            Case.HostSecrets => _hostSecrets.List(request.HostSecrets),
+            Case.GatewayAnnounce => _gateways.Announce(request, rights, NameOf(caller), now.Nanos, now.WallMillis),
+            Case.GatewayForget => _gateways.Forget(request.GatewayForget, now.Nanos),
+            Case.Withdrawal => new Withdrawals(_facts).Settle(request.Withdrawal, rights, now.Nanos),
+            Case.Reservation => _reservations.Change(request.Reservation),
+
+            // Backups and mirrors
+            Case.WorkPoll or Case.JobStep or Case.SeriesSnapshot or Case.SeriesChange or Case.MirrorChange
+                when _facts.Store.TryGet(BackupKeys.Rewound, out _) => Refuse(ControlStatus.StatusAgain,
+                    "the monitors' store has gone back in time, and its series are starting over"),
+            Case.RepoAdd => _repos.Add(request.RepoAdd, now.Nanos),
+            Case.RepoRemove => await _repos.RemoveAsync(request.RepoRemove),
+            Case.RepoAccess => _repos.Access(request.RepoAccess),
+            Case.PlanChange => _plans.Change(request.PlanChange, now.WallMillis),
+            Case.BackupSetup => Answer(new() { BackupSetupResult = await _backupLists.SetupAsync(rights.View, now) }),
+            Case.SeriesList =>
+                Answer(new() { SeriesListResult = await _backupLists.SeriesAsync(request.SeriesList, rights, now) }),
+            Case.SeriesChange => _series.Change(request.SeriesChange, rights, now),
+            Case.SeriesSnapshot => await new SeriesHold(_facts, _seriesTargets, request, rights)
+                .DecideAsync(_snapshots, NameOf(caller), now),
+            Case.MirrorChange =>
+                new MirrorCommands(_facts, _owners, request.MirrorChange, request.ClientInstance, now).Decide(),
+            Case.WorkPoll => await _jobGrants.PollAsync(request.WorkPoll, now),
+            Case.JobStep => _jobSteps.Decide(request.JobStep, now),
+            Case.Site => await _site.ReadAsync(request.Site, now.WallMillis) is { } part
+                ? Answer(new() { SiteResult = part })
+                : WrongState("the description of the cluster has changed while it was read"),
+
+            // MonServer answers these itself, without a decision.
+            Case.Watch or Case.Probe or Case.LogLevel or Case.MonJoin or Case.MonMove or Case.StoreInstall
+                or Case.MonRecover => Answer(UnknownRequest.Reply()),
+
+            // Requests for OSDs, and those of a newer version
+            Case.ImageUsage or Case.OsdGrow or Case.OsdMap or Case.PgDigest or Case.PgScrub or Case.PgReplica
+                or Case.None => Answer(UnknownRequest.Reply()),
         };
+#pragma warning restore CS8524
 }

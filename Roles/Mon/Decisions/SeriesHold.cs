@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Fastblock.Native.Base;
+using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Backups;
 using Fastblock.Roles.Mon.Snapshots;
@@ -15,24 +16,28 @@ namespace Fastblock.Roles.Mon.Decisions;
 
 /// <summary>One request for the snapshots of a series. It is judged again at each step of its round, and the last step
 /// hands the snapshots to the series.</summary>
-/// <param name="key">Null = the caller may do everything.</param>
-internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlRequest command, ClientInfo? key)
+internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlRequest command, Rights rights)
     : ISeriesHold
 {
     private readonly SnapshotCreateRequest _request = command.SeriesSnapshot;
     private ulong[] _images = [];
+    private SnapshotName[] _parts = [];
 
     public ulong SeriesId => _request.Series;
 
     public bool IsAsked => _request.Turn == 0;
 
-    /// <summary>The snapshots to take, once <see cref="Begin"/> has returned null.</summary>
-    public SnapshotName[] Parts { get; private set; } = [];
-
     private SeriesRecord? Series => facts.Store.Backups.Series.GetValueOrDefault(SeriesId);
 
+    /// <summary>Makes a job, or finds that of an earlier copy of the request.</summary>
+    public async ReactorTask<MonVerdict> DecideAsync(SnapshotCommands snapshots, string keyName, LeaderTime now) =>
+        snapshots.FindJob(command, keyName, now.Nanos)
+        ?? Begin(now)
+        ?? await snapshots.HoldAsync(command, this, _parts, keyName, now.Nanos);
+
+    /// <summary>Chooses the snapshots to take.</summary>
     /// <returns>Null if a round is needed, otherwise the answer.</returns>
-    public MonVerdict? Begin(LeaderTime now)
+    private MonVerdict? Begin(LeaderTime now)
     {
         if ((IsAsked ? WhyNotAsked(now) : JobTurns.WhyLost(facts, Series, _request.Turn, now.Nanos) ?? OfRepeated())
             is { } answer)
@@ -40,7 +45,7 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
             return answer;
         }
         SeriesRecord series = Series!;
-        bool isOfAdmin = IsAsked && key is not { IsAdmin: false };
+        bool isOfAdmin = IsAsked && rights.IsAdmin;
         if (!isOfAdmin && targets.WhyNoRoom(series) is { } full) { return WrongState(full); }
         _images = series.Role is SeriesRole.Standby ? [.. _request.Snapshots.Select(one => one.Image).Order()]
             : [.. targets.ImagesOf(series)];
@@ -53,7 +58,7 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
         }
         string name = string.Create(CultureInfo.InvariantCulture, $"backup-{Retention.DayOf(now.WallMillis):yyyyMMdd}-"
             + $"{TimeSpan.FromMilliseconds(now.WallMillis):hhmmss}-{facts.Store.Revision + 1}");
-        Parts = Array.ConvertAll(_images, id => new SnapshotName { Image = id, Name = name });
+        _parts = Array.ConvertAll(_images, id => new SnapshotName { Image = id, Name = name });
         return WhyNot() is { } why ? WrongState(why) : null;
     }
 
@@ -95,13 +100,13 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
         }
         HeldSnapshots held = new() { Id = id, Images = { _images }, Asked = IsAsked };
         if (!IsAsked) { (held.Turn, held.Sequence) = (_request.Turn, command.ClientSequence); }
-        else if (key is { IsAdmin: false }) { series.AskedMs = wallMillis; }
+        else if (!rights.IsAdmin) { series.AskedMs = wallMillis; }
         series.Waiting.Add(held);
         changes.Put(series);
     }
 
     private MonVerdict? WhyNotAsked(LeaderTime now) => Series is { } series && targets.Exists(series)
-        ? SeriesCommands.WhyNotNow(targets, series, key, now.WallMillis) : SeriesCommands.NoSuchSeries();
+        ? SeriesCommands.WhyNotNow(targets, series, rights, now.WallMillis) : SeriesCommands.NoSuchSeries();
 
     private MonVerdict? OfRepeated() => Series!.Waiting.FirstOrDefault(held => held.Turn == _request.Turn) switch
     {

@@ -30,7 +30,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     /// answer.</summary>
     public async ReactorTask<MonVerdict> CreateAsync(ControlRequest command, string keyName, long nowNanos)
     {
-        if (FindJob(command, keyName, nowNanos, out (Guid, ulong, string) asker) is { } known) { return known; }
+        if (FindJob(command, keyName, nowNanos) is { } known) { return known; }
         SnapshotCreateRequest request = command.SnapshotCreate;
         ImageGroupRecord? group = Map.Snapshots.Groups.GetValueOrDefault(request.Group);
         if (request.Group != 0 && group is null) { return NoSuchGroup($"with id {request.Group}"); }
@@ -40,19 +40,17 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         if (WhyNotParts(parts) is { } wrong) { return Invalid(wrong); }
         if (IfMissing.OfSnapshots(facts, request, parts) is { } existing) { return existing; }
         if (LabelCommands.WhyNotStore(facts, request.Labels) is { } unfit) { return unfit; }
-        SnapshotJob job = new(parts) { Group = group, Asker = asker, Labels = request.Labels };
+        SnapshotJob job = new(parts) { Group = group, Asker = AskerOf(command, keyName), Labels = request.Labels };
         return await StartAsync(job, request.CheckOnly, nowNanos);
     }
 
-    /// <summary>The same for the snapshots of a series of backups.</summary>
-    public async ReactorTask<MonVerdict> HoldAsync(ControlRequest command, SeriesHold hold, string keyName,
-        LeaderTime now)
+    /// <summary>Makes the job for the snapshots of a series of backups.</summary>
+    public async ReactorTask<MonVerdict> HoldAsync(ControlRequest command, ISeriesHold hold, SnapshotName[] parts,
+        string keyName, long nowNanos)
     {
-        if (FindJob(command, keyName, now.Nanos, out (Guid, ulong, string) asker) is { } known) { return known; }
-        if (hold.Begin(now) is { } answer) { return answer; }
-        if (WhyNotParts(hold.Parts) is { } wrong) { return Invalid(wrong); }
-        SnapshotJob job = new(hold.Parts) { Asker = asker, Hold = hold };
-        return await StartAsync(job, command.SeriesSnapshot.CheckOnly, now.Nanos);
+        if (WhyNotParts(parts) is { } wrong) { return Invalid(wrong); }
+        SnapshotJob job = new(parts) { Asker = AskerOf(command, keyName), Hold = hold };
+        return await StartAsync(job, command.SeriesSnapshot.CheckOnly, nowNanos);
     }
 
     /// <summary>Holds a refusal back while an earlier attempt's job may still take the snapshots, as when the key has
@@ -61,18 +59,23 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     public MonVerdict? AwaitRunning(ControlRequest command, string keyName)
     {
         if (command is { SnapshotCreate: null, SeriesSnapshot: null }) { return null; }
-        _ = UuidBytes.TryRead(command.ClientInstance, out Guid instance);
-        SnapshotJob? job = rounds.Jobs.Find(one => one.Asker == (instance, command.ClientSequence, keyName));
+        (Guid, ulong, string) asker = AskerOf(command, keyName);
+        SnapshotJob? job = rounds.Jobs.Find(one => one.Asker == asker);
         return job is null ? null : Refuse(ControlStatus.StatusAgain, job.Trouble) with { Awaits = job };
     }
 
     /// <returns>Null if the request needs a new job.</returns>
-    private MonVerdict? FindJob(ControlRequest command, string keyName, long nowNanos, out (Guid, ulong, string) asker)
+    public MonVerdict? FindJob(ControlRequest command, string keyName, long nowNanos)
+    {
+        (Guid Instance, ulong, string) asker = AskerOf(command, keyName);
+        if (asker.Instance == Guid.Empty) { return Invalid("a request for a snapshot needs an identity"); }
+        return rounds.Jobs.Find(one => one.Asker == asker) is { } job ? Await(job, nowNanos) : null;
+    }
+
+    private static (Guid Instance, ulong Sequence, string KeyName) AskerOf(ControlRequest command, string keyName)
     {
         _ = UuidBytes.TryRead(command.ClientInstance, out Guid instance);
-        (Guid, ulong, string) own = asker = (instance, command.ClientSequence, keyName);
-        return instance == Guid.Empty ? Invalid("a request for a snapshot needs an identity")
-            : rounds.Jobs.Find(one => one.Asker == own) is { } job ? Await(job, nowNanos) : null;
+        return (instance, command.ClientSequence, keyName);
     }
 
     /// <summary>A tenant that has filled its part does not stop its backups.</summary>
@@ -92,9 +95,9 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         return Refuse(ControlStatus.StatusAgain, job.Trouble) with { Awaits = job };
     }
 
-    public MonVerdict NoteGates(GatesRequest request, Caller caller, ClientInfo? client)
+    public MonVerdict NoteGates(GatesRequest request, Caller caller, Rights rights)
     {
-        rounds.Note(request, caller, client);
+        rounds.Note(request, caller, rights);
         return Answer(new ControlReply());
     }
 
@@ -136,7 +139,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
 
     /// <summary>Removes a snapshot with all its parts, or all of an image that may go. The text of the answer then
     /// tells why others stay.</summary>
-    public MonVerdict Remove(SnapshotRemoveRequest request, ClientInfo? client, LeaderTime now)
+    public MonVerdict Remove(SnapshotRemoveRequest request, Rights rights, LeaderTime now)
     {
         if (request is { All: true, Group: not 0 }) { return Invalid("a group's snapshots are removed one by one"); }
         if (Find(request.Image, request.Group, request.All ? null : request.Name, out ImmutableList<SnapshotRecord> all)
@@ -154,7 +157,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         foreach (SnapshotRecord one in all)
         {
             if (request.All && one.HeldBy != 0) { continue; }
-            if (WhyStays(one, request, client, open, now) is not { } refusal) { gone.Add(one); }
+            if (WhyStays(one, request, rights, open, now) is not { } refusal) { gone.Add(one); }
             else if (!request.All || refusal.Reply.Status is ControlStatus.StatusAgain) { return refusal; }
             else { reply.Text = refusal.Reply.Text; }
         }
@@ -198,7 +201,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         return Do(changes);
     }
 
-    public MonVerdict Lock(SnapshotLockRequest request, ClientInfo? client, LeaderTime now)
+    public MonVerdict Lock(SnapshotLockRequest request, Rights rights, LeaderTime now)
     {
         if (Find(request.Image, request.Group, request.Name, out ImmutableList<SnapshotRecord> parts) is { } missing)
         {
@@ -212,7 +215,7 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         MonChanges changes = new(facts.Store);
         foreach (SnapshotRecord one in parts)
         {
-            if (PoolOf(one) is not { } pool || client?.Allows(AuthLevel.Manage, pool.Id, new(one.Image)) == false)
+            if (PoolOf(one) is not { } pool || !rights.Allows(AuthLevel.Manage, pool.Id, new(one.Image)))
             {
                 return Refuse(ControlStatus.StatusPermission, "this key may not manage a former image of the group");
             }
@@ -255,11 +258,12 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
                 ? "the rejoin has copied a backup, unless an administrator gives --force" : null;
     }
 
-    private MonVerdict? WhyStays(SnapshotRecord snapshot, SnapshotRemoveRequest request, ClientInfo? client,
+    private MonVerdict? WhyStays(SnapshotRecord snapshot, SnapshotRemoveRequest request, Rights rights,
         OpenSnapshots open, LeaderTime now)
     {
         (string name, ImageId image) = (Map.FullName(snapshot), new ImageId(snapshot.Image));
-        if (client is not null && PoolOf(snapshot) is { } pool && !client.Allows(AuthLevel.Manage, pool.Id, image)
+        if (rights is KeyRights(var client) && PoolOf(snapshot) is { } pool
+            && !client.Allows(AuthLevel.Manage, pool.Id, image)
             && !(snapshot.HeldBy == 0 && snapshot.Creator == client.Name && client.AllowsBackup(pool.Id, image)))
         {
             return Refuse(ControlStatus.StatusPermission,
@@ -273,11 +277,11 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             return WrongState($"{name} is a volume of a subsystem: first 'fastblock subsystem remove "
                 + $"{ShellText.Quote(Nqns.Shorten(Map.Cluster!.Uuid, nqn))} {name}'").With(ErrorCode.InUse);
         }
-        if (WhyMirrorNeeds(snapshot, request.Force && client is not { IsAdmin: false }) is { } need)
+        if (WhyMirrorNeeds(snapshot, request.Force && rights.IsAdmin) is { } need)
         {
             return WrongState($"{name} is the consistent state of a standby, and stays until {need}");
         }
-        if (snapshot.HeldBy != 0 && client is { IsAdmin: false })
+        if (snapshot.HeldBy != 0 && !rights.IsAdmin)
         {
             return Refuse(ControlStatus.StatusPermission,
                 $"backups hold {name}, and only an administrator may remove it");

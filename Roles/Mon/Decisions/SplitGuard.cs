@@ -3,8 +3,8 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
-using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Case = Fastblock.Net.Proto.ControlRequest.CommandOneofCase;
 
 namespace Fastblock.Roles.Mon.Decisions;
 
@@ -13,9 +13,8 @@ namespace Fastblock.Roles.Mon.Decisions;
 /// mean another image. Only the OSDs can tell which side is the cluster.</summary>
 internal sealed class SplitGuard(MonFacts facts)
 {
-    /// <param name="rights">Null = the caller has all.</param>
     /// <returns>Null if the request may be decided.</returns>
-    public MonVerdict? WhyNot(ControlRequest request, Caller caller, ClientInfo? rights, long nowNanos)
+    public MonVerdict? WhyNot(ControlRequest request, Caller caller, Rights rights, long nowNanos)
     {
         bool isAlwaysServed = IsAlwaysServed(request, caller);
         // The backup of an empty store could take the place of a good one.
@@ -55,23 +54,24 @@ internal sealed class SplitGuard(MonFacts facts)
 
     /// <summary>True for servers, and for what the operator needs to end a split.</summary>
     private static bool IsAlwaysServed(ControlRequest request, Caller caller) =>
-        caller.Role is PeerRole.Osd or PeerRole.Mon || RequestRules.Of(request.CommandCase).Right is CommandRight.Node
-        || request is { Status: not null } or { Health: not null } or { Events: not null } or { MonBackup: not null };
+        caller.Role is PeerRole.Osd or PeerRole.Mon
+        || request.CommandCase is Case.OsdBoot or Case.OsdHeartbeat or Case.OsdStop or Case.PairPermit or Case.NodeKey
+        || request.CommandCase is Case.Status or Case.Health or Case.Events or Case.MonBackup;
 
     /// <summary>True for what an ordinary cluster needs while a monitor and all OSDs are down. None of it finds an
     /// image by its name.</summary>
-    private static bool HelpsToRecover(ControlRequest request, ClientInfo? rights) => request switch
+    private static bool HelpsToRecover(ControlRequest request, Rights rights) => request.CommandCase switch
     {
-        { ClusterFlags: { Set: 0, Clear: 0, OnlyServers: true } } => true,
+        Case.ClusterFlags => request.ClusterFlags is { Set: 0, Clear: 0, OnlyServers: true },
         // Afterwards no member is missing, so removed monitors would serve their map.
-        { MonRemove.Force: true } => true,
-        { Df: not null } or { PgStats: not null } or { AuthList: not null } or { ConfigList: not null } => true,
+        Case.MonRemove => request.MonRemove.Force,
+        Case.Df or Case.PgStats or Case.TopOsds or Case.OkToStop or Case.Versions => true,
+        Case.AuthList or Case.AuthStatus or Case.ConfigList or Case.BackupSetup => true,
         // Running clients must not be taken for dead.
-        { ServerReport: not null } or { ImagesRenew: not null } or { ImageRenew: not null } => true,
-        { GatewayAnnounce: not null } => true,
+        Case.ServerReport or Case.ImagesRenew or Case.ImageRenew or Case.GatewayAnnounce => true,
         // 'restart', and 'join' on a member, start its OSDs.
-        { Turn: not null } => true,
-        { HostJoin: not null } => rights is not { IsToken: true },
-        _ => RequestRules.Of(request.CommandCase).Right is CommandRight.SeeStatus or CommandRight.SeeServers,
+        Case.Turn => true,
+        Case.HostJoin => rights is not KeyRights { Key.IsToken: true },
+        _ => false,
     };
 }

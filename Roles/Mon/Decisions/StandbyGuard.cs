@@ -15,7 +15,7 @@ internal sealed class StandbyGuard(MonFacts facts)
     private ClusterMap Map => facts.Map;
 
     /// <returns>Null, or the refusal.</returns>
-    public MonVerdict? WhyNot(ControlRequest request, ClientInfo? rights, long nowNanos)
+    public MonVerdict? WhyNot(ControlRequest request, Rights rights, long nowNanos)
     {
         if (request.ImageAcquire is { StandbyTurn: not 0 } acquire) { return WhyNotOwn(acquire, rights, nowNanos); }
         if (!Map.Cluster!.Has(ClusterFlag.Sites)) { return null; }
@@ -32,23 +32,23 @@ internal sealed class StandbyGuard(MonFacts facts)
         return null;
     }
 
-    private MonVerdict? WhyNotOwn(ImageAcquireRequest request, ClientInfo? rights, long nowNanos)
+    private MonVerdict? WhyNotOwn(ImageAcquireRequest request, Rights rights, long nowNanos)
     {
         if (Sabotage.Is(SabotageKind.WorkerNotFenced)) { return null; }
         bool hasTurn = SeriesOf(FindStandby(request.Image)) switch
         {
-            { Role: SeriesRole.Standby } series => rights?.Has(AuthRight.Work) != false
+            { Role: SeriesRole.Standby } series => rights.Has(AuthRight.Work)
                 && series.Worker == request.Instance && facts.Workers.HasTurn(series, request.StandbyTurn, nowNanos),
-            { Role: SeriesRole.Promoting } series => rights?.IsAdmin != false && series.Turn == request.StandbyTurn,
+            { Role: SeriesRole.Promoting } series => rights.IsAdmin && series.Turn == request.StandbyTurn,
             _ => false,
         };
         return hasTurn ? null : WrongState("it is no standby any more, or another worker or command has its mirror");
     }
 
     /// <summary>True if a promotion gives its own image the size of the base.</summary>
-    private bool IsRollback(ControlRequest request, ImageInfo image, ClientInfo? rights) =>
+    private bool IsRollback(ControlRequest request, ImageInfo image, Rights rights) =>
         request.ImageResizeById is not null && SeriesOf(image) is { Role: SeriesRole.Promoting }
-        && rights?.IsAdmin != false && image.Owned && UuidBytes.ToBytes(image.OwnerInstance) == request.ClientInstance;
+        && rights.IsAdmin && image.Owned && UuidBytes.ToBytes(image.OwnerInstance) == request.ClientInstance;
 
     /// <summary>Lists the images whose live state a request would change or expose. Snapshots are refused by their
     /// job, which may outlast a demotion.</summary>

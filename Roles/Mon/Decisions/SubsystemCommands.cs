@@ -23,7 +23,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     private ClusterMap Map => facts.Map;
     private FabricsMap Fabrics => facts.Map.Fabrics;
 
-    public MonVerdict Create(SubsystemCreateRequest request, ClientInfo? key, long wallMillis)
+    public MonVerdict Create(SubsystemCreateRequest request, Rights rights, long wallMillis)
     {
         if (Nqns.Resolve(Map.Cluster!.Uuid, request.Subsystem) is not { } nqn) { return NoName(request.Subsystem); }
         if (nqn == Nqns.Discovery) { return Invalid($"{nqn} is the subsystem by which hosts find the others"); }
@@ -46,7 +46,7 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         {
             if (other.Serial == serial)
             {
-                string which = key?.Allows(AuthLevel.Read, other.OwnerIn(Map)) is false ? "another subsystem"
+                string which = !rights.Allows(AuthLevel.Read, other.OwnerIn(Map)) ? "another subsystem"
                     : $"subsystem {NameOf(other.Nqn)}";
                 return Refuse(ControlStatus.StatusExists, $"{which} has serial number {serial}");
             }
@@ -67,11 +67,11 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
             AnyHost = request.AnyHost,
             CreatedMillis = wallMillis,
         };
-        if (key is null or { IsAdmin: true } && request.AllowedBy.Length <= ClusterLimits.MaxNameChars)
+        if (rights.IsAdmin && request.AllowedBy.Length <= ClusterLimits.MaxNameChars)
         {
             made = made with { AllowedBy = request.AllowedBy, IsNarrow = request.Narrow };
         }
-        return Put(Owners.ChangedBy(made, key, letsIn: made.AnyHost || hosts.Count > 0));
+        return Put(Owners.ChangedBy(made, rights, letsIn: made.AnyHost || hosts.Count > 0));
     }
 
     public MonVerdict Set(SubsystemSetRequest request)
@@ -213,10 +213,10 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     }
 
     /// <summary>Lets a host connect, or no longer.</summary>
-    public MonVerdict ChangeHost(SubsystemHostRequest request, ClientInfo? key)
+    public MonVerdict ChangeHost(SubsystemHostRequest request, Rights rights)
     {
         if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
-        MonVerdict verdict = ChangeHost(Owners.ChangedBy(subsystem, key, letsIn: !request.Deny), request);
+        MonVerdict verdict = ChangeHost(Owners.ChangedBy(subsystem, rights, letsIn: !request.Deny), request);
         if (request.Deny && verdict.Changes is { } changes)
         {
             new Withdrawals(facts).Note(changes, subsystem.Nqn, subsystem.Namespaces);

@@ -17,9 +17,6 @@ internal sealed class SubsystemOwners(MonFacts facts)
 
     private ClusterMap Map => facts.Map;
 
-    /// <summary>True for a key that does not manage all pools.</summary>
-    public static bool IsLimited(ClientInfo? key) => key?.Allows(AuthLevel.Manage, default) is false;
-
     /// <summary>Returns the owner of an NQN: that of its subsystem, or else the tenant that it is named
     /// after.</summary>
     public PoolId HomeOf(string nqn) => Map.Fabrics.TryGetSubsystem(nqn, out SubsystemInfo? subsystem)
@@ -32,18 +29,19 @@ internal sealed class SubsystemOwners(MonFacts facts)
     public PoolId PoolIn(string name) => Names.IsValid(name) && name.Split('.') is [{ } first, _, ..]
         && Map.TryGetPool(first, out PoolInfo? pool) ? pool.Id : default;
 
-    /// <summary>Gives a subsystem without an owner to the first pool that a limited key manages.</summary>
+    /// <summary>Gives a subsystem without an owner to the first pool that the key manages, unless it manages
+    /// all.</summary>
     /// <param name="letsIn">True if the key allows hosts, or sets their secrets.</param>
-    public SubsystemInfo ChangedBy(SubsystemInfo subsystem, ClientInfo? key, bool letsIn)
+    public SubsystemInfo ChangedBy(SubsystemInfo subsystem, Rights rights, bool letsIn)
     {
-        if (!IsLimited(key)) { return subsystem; }
+        if (rights is not KeyRights(var key) || key.Allows(AuthLevel.Manage, default)) { return subsystem; }
         return subsystem with
         {
             Pool = subsystem.Pool != default ? subsystem.Pool
-                : Map.Pools.FirstOrDefault(pool => key!.Allows(AuthLevel.Manage, pool.Id))?.Id ?? default,
-            AllowedBy = !letsIn || subsystem.AllowedBy == key!.Name ? subsystem.AllowedBy
+                : Map.Pools.FirstOrDefault(pool => key.Allows(AuthLevel.Manage, pool.Id))?.Id ?? default,
+            AllowedBy = !letsIn || subsystem.AllowedBy == key.Name ? subsystem.AllowedBy
                 : subsystem.AllowedBy.Length == 0 ? key.Name : Several,
-            IsNarrow = subsystem.IsNarrow || (letsIn && key!.Grants.Any(grant =>
+            IsNarrow = subsystem.IsNarrow || (letsIn && key.Grants.Any(grant =>
                 grant is { Level: AuthLevel.Manage, Pool: { } pool } && !key.Allows(AuthLevel.Manage, pool))),
         };
     }

@@ -60,23 +60,16 @@ internal sealed class TenantCommands(MonFacts facts)
         return Do(changes, ControlCodec.Reply(ControlStatus.StatusOk, string.Join("; ", notes)));
     }
 
-    public MonVerdict List(PoolPartsRequest request, ClientInfo? key)
+    public MonVerdict List(PoolPartsRequest request, Rights rights)
     {
         if (!Map.TryGetPool(request.Name, out PoolInfo? pool)) { return NoSuchPool(request.Name); }
-        if (!pool.IsTenant && key?.Has(AuthRight.SeeStatus) is false)
+        if (!pool.IsTenant && !rights.Has(AuthRight.SeeStatus))
         {
             return WrongState($"pool {pool.Name} is no tenant's, and has no part of its own");
         }
         TenantTables tables = new(facts, TenantPart.OfPool(Map, pool.Id));
         return Answer(new ControlReply { PoolPartsResult = new() { Tables = { tables.List() } } });
     }
-
-    /// <returns>Null unless a key may change both a tenant's pool and another; then the refusal.</returns>
-    public static MonVerdict? WhyTooWide(ClusterMap map, ClientInfo key, PoolId tenant) =>
-        !TenantPart.ServesAll(key) && key.Grants.Any(one => one.Changes && one.Pool == tenant)
-        && key.Grants.Any(one => one.Changes && one.Pool != tenant && map.TryGetPool(one.Pool!.Value, out _))
-            ? WrongState($"{key.Name} could change a tenant's pool and another one: outside its own pool, a tenant's "
-                + "key may only have --read") : null;
 
     private MonVerdict? WhyNotTenant(PoolInfo pool)
     {
@@ -88,7 +81,7 @@ internal sealed class TenantCommands(MonFacts facts)
         }
         foreach (ClientInfo key in Map.Clients.All)
         {
-            if (WhyTooWide(Map, key, pool.Id) is { } wide) { return wide; }
+            if (AuthCommands.WhyTooWide(Map, key, pool.Id) is { } wide) { return wide; }
         }
         foreach (GatewayInfo gateway in Map.Fabrics.Gateways)
         {

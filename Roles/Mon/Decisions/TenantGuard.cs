@@ -18,12 +18,11 @@ internal sealed class TenantGuard(MonFacts facts)
 
     private ClusterMap Map => facts.Map;
 
-    /// <param name="key">Null = the caller may do everything.</param>
     /// <returns>Null if the changes may be made, otherwise the refusal.</returns>
-    public MonVerdict? WhyNot(MonChanges? changes, ClientInfo? key)
+    public MonVerdict? WhyNot(MonChanges? changes, Rights rights)
     {
         if (!Map.HasTenants || changes is null) { return null; }
-        TenantPart own = TenantPart.OfKey(Map, key);
+        TenantPart own = rights is KeyRights(var client) ? TenantPart.OfKey(Map, client) : TenantPart.RestOf(Map);
         SortedDictionary<uint, PoolUse> growth = [];
         foreach ((string name, byte[]? after) in changes.Entries)
         {
@@ -34,11 +33,11 @@ internal sealed class TenantGuard(MonFacts facts)
                 if (value is null) { continue; }
                 RecordOwner owner = RecordOwner.Of(name, value);
                 PoolId pool = owner.Pool != default ? owner.Pool : PoolOf(owner.Image, changes);
-                if (own.IsTenant && pool != own.Pool && !IsBookkeeping(name, changes)
-                    && !Sabotage.Is(SabotageKind.TenantChangesForeign))
+                bool isForeign = own.IsTenant && pool != own.Pool && !IsBookkeeping(name, changes);
+                if (isForeign && rights is KeyRights(var key) && !Sabotage.Is(SabotageKind.TenantChangesForeign))
                 {
-                    return Refuse(ControlStatus.StatusPermission, $"{key!.Name} is a tenant's key, and changes nothing "
-                        + "outside its pool: use a snapshot or a clone of a foreign image");
+                    return Forbid($"{key.Name} is a tenant's key, and changes nothing outside its pool: use a snapshot "
+                        + "or a clone of a foreign image");
                 }
                 uint tenant = TenantPart.OfPool(Map, pool).Pool.Value;
                 if (!isFree) { growth[tenant] = growth.GetValueOrDefault(tenant).Plus(owner.Use, sign); }

@@ -71,6 +71,4 @@ internal sealed class TenantRules(MonFacts facts)
         (request.ImageRename ?? request.ImageRenameById) is not null || request.Trash is { Name.Length: > 0 }
         || ((request.ImageResize ?? request.ImageResizeById) is { } resize
             && Map.TryGetImage(resize.Pool, resize.Name, out ImageInfo? image) && resize.SizeBytes > image.SizeBytes);
-
-    private static MonVerdict Forbid(string text) => Refuse(ControlStatus.StatusPermission, text);
 }

@@ -58,8 +58,8 @@ internal sealed class Withdrawals(MonFacts facts)
     }
 
     /// <summary>Names the gateways to wait for, or orders fences. An answer with none of these ends the wait.</summary>
-    /// <param name="client">Null = the peer may do everything. Others get only the images that they manage.</param>
-    public MonVerdict Settle(WithdrawalRequest request, ClientInfo? client, long nowNanos)
+    /// <param name="rights">The caller gets only the images that it manages.</param>
+    public MonVerdict Settle(WithdrawalRequest request, Rights rights, long nowNanos)
     {
         string? nqn = Nqns.Resolve(Map.Cluster!.Uuid, request.Subsystem);
         WithdrawalResult result = new() { UpTo = request.UpTo != 0 ? request.UpTo : facts.Store.Revision };
@@ -70,14 +70,14 @@ internal sealed class Withdrawals(MonFacts facts)
         {
             foreach (ImageInfo image in OpenImagesOf(one))
             {
-                if (client?.Allows(AuthLevel.Manage, image.Pool, image.Id) is false) { continue; }
+                if (!rights.Allows(AuthLevel.Manage, image.Pool, image.Id)) { continue; }
                 if (told.Contains(image.Id.Value)) { _ = one.Images.Remove(image.Id.Value); }
                 else { open[image.Id.Value] = (image, one.Epoch); }
             }
         }
         MonChanges changes = new(facts.Store);
         List<WithdrawalRecord> asked = [.. record.All.Where(one => one.Nqn == nqn && one.Epoch <= result.UpTo)];
-        List<ReadFence> reads = SettleReads(asked, [.. request.Logged], client);
+        List<ReadFence> reads = SettleReads(asked, [.. request.Logged], rights);
         if (told.Count + request.Logged.Count > 0) { Write(changes, record); }
         if (open.Count > 0 && !request.Fence)
         {
@@ -106,14 +106,14 @@ internal sealed class Withdrawals(MonFacts facts)
     }
 
     /// <summary>Drops the images whose PGs have the epoch, and returns the fences for the others.</summary>
-    private List<ReadFence> SettleReads(List<WithdrawalRecord> asked, HashSet<ulong> logged, ClientInfo? client)
+    private List<ReadFence> SettleReads(List<WithdrawalRecord> asked, HashSet<ulong> logged, Rights rights)
     {
         SortedDictionary<ulong, ulong> epochs = [];
         foreach (WithdrawalRecord one in asked)
         {
             foreach (ImageInfo image in UnloggedImagesOf(one))
             {
-                if (client?.Allows(AuthLevel.Manage, image.Pool, image.Id) is false) { continue; }
+                if (!rights.Allows(AuthLevel.Manage, image.Pool, image.Id)) { continue; }
                 if (logged.Contains(image.Id.Value)) { _ = one.Unlogged.Remove(image.Id.Value); }
                 else { epochs[image.Id.Value] = one.Epoch; } // the newest comes last, and covers the others
             }

@@ -105,8 +105,7 @@ internal sealed class SnapshotRounds(MonFacts facts)
     }
 
     /// <summary>Takes the answers of gates. Only the owner, or an OSD of the PG, speaks for a gate.</summary>
-    /// <param name="client">Rights of the caller; null = it has all.</param>
-    public void Note(GatesRequest request, Caller caller, ClientInfo? client)
+    public void Note(GatesRequest request, Caller caller, Rights rights)
     {
         bool isNews = false;
         foreach (GateReport report in request.Reports)
@@ -116,7 +115,7 @@ internal sealed class SnapshotRounds(MonFacts facts)
             bool isGate = at.Gates.AreLeaders
                 ? caller.Role is PeerRole.Osd && Map.TryGetPg(new PgId(report.Pg), out PgInfo? pg)
                     && pg.Id.Pool == image.Pool && DataHolders.Contain(pg, new OsdId(caller.NodeId))
-                : caller.Role is PeerRole.Client && client?.MayWrite(image) != false
+                : caller.Role is PeerRole.Client && rights.MayWrite(image)
                     && image.FindWriter(report.Generation)?.Instance == request.Instance;
             if (!isGate || report.Id != at.Round.Id) { continue; }
             at.Gates.Note(report, at.Round.IsHolding);

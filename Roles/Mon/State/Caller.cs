@@ -17,7 +17,7 @@ internal sealed record Caller(PeerRole Role, uint NodeId, string Name, PublicKey
     public bool HasKey => !Key.IsNone;
 
     /// <summary>Rights that were looked up when the command arrived. Only a deliberate defect sets them.</summary>
-    public ClientInfo? EarlyRights { get; init; }
+    public KeyRights? EarlyRights { get; init; }
 
     /// <summary>Returns the peer at the other end of a connection, or the one that a monitor asks for.</summary>
     public static Caller Of(in Hello peer, AskerRecord? named)

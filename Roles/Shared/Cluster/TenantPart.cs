@@ -40,7 +40,7 @@ internal readonly record struct TenantPart(PoolId Pool, int PerMille)
 
     /// <summary>A key belongs to the tenant whose pool it may change. One that only reads belongs to the first tenant
     /// in its rights.</summary>
-    /// <param name="key">Null = the peer may do everything.</param>
+    /// <param name="key">Null = the peer has no client's key, and so belongs to no tenant.</param>
     public static TenantPart OfKey(ClusterMap map, ClientInfo? key)
     {
         if (!map.HasTenants || key is null || ServesAll(key)) { return RestOf(map); }

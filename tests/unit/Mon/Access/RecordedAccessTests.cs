@@ -91,21 +91,22 @@ public sealed partial class RecordedAccessTests
             foreach (Peer peer in Peers)
             {
                 MonFixture mon = WorldOf(variant, peer);
-                if (WhyNot(mon, request, peer.Caller) is not { } refusal) { continue; }
+                if (mon.Commands.Access.WhyNot(request, peer.Caller) is not { } refusal) { continue; }
                 Assert.Equal(refusal, mon.Commands.Evaluate(request, peer.Caller, mon.Now, mon.WallMillis));
             }
         }
     }
-
-    private static MonVerdict? WhyNot(MonFixture mon, ControlRequest request, Caller caller) =>
-        mon.Commands.Access.Find(caller, out ClientInfo? key) ?? mon.Commands.Access.WhyNot(request, caller, key);
 
     private static MonVerdict? WhyNotChange(MonFixture mon, string name, IMessage? value, Caller caller)
     {
         MonChanges changes = new(mon.Store);
         if (value is null) { changes.Delete(name); }
         else { changes.Put(name, value.ToByteArray()); }
-        return mon.Commands.Access.Find(caller, out ClientInfo? key) ?? new TenantGuard(mon.Facts).WhyNot(changes, key);
+        return mon.Commands.Access.Find(caller) switch
+        {
+            Rights rights => new TenantGuard(mon.Facts).WhyNot(changes, rights),
+            MonVerdict refusal => refusal,
+        };
     }
 
     private MonFixture WorldOf(string variant, Peer peer)
@@ -121,7 +122,8 @@ public sealed partial class RecordedAccessTests
     {
         foreach ((string label, string variant, ControlRequest request) in AccessCases.All())
         {
-            yield return RowOf(label, variant, (mon, caller) => TextOf(WhyNot(mon, request, caller), caller));
+            yield return RowOf(label, variant,
+                (mon, caller) => TextOf(mon.Commands.Access.WhyNot(request, caller), caller));
         }
         foreach ((string label, string name, IMessage? value) in Changes)
         {

@@ -30,21 +30,6 @@ public sealed class RequestRulesTests
         }
     }
 
-    /// <summary>A command about images that does not say which is refused to all but those who may do it to all
-    /// images.</summary>
-    [Fact]
-    public void Every_command_about_images_says_which()
-    {
-        CommandTargets targets = new(_mon.Facts);
-        foreach ((string name, ControlRequest request, RequestRule rule) in All())
-        {
-            bool isOfImages = rule.Right is CommandRight.Read or CommandRight.Write or CommandRight.Manage;
-            Assert.False(isOfImages && rule.By is AnsweredBy.Leader
-                && targets.Of(request).Exists(target => target.Doing == "use this command on"),
-                $"{name} has no line in CommandTargets");
-        }
-    }
-
     [Fact]
     public void The_leader_decides_exactly_the_requests_that_the_rules_give_it()
     {
@@ -67,19 +52,19 @@ public sealed class RequestRulesTests
     }
 
     [Fact]
-    public void The_manual_lists_who_answers_each_request_and_with_which_right()
+    public void The_manual_lists_who_answers_each_request()
     {
-        StringBuilder text = new("```\nserver   right       requests\n");
-        foreach (IGrouping<(AnsweredBy By, CommandRight Right), string> group in All()
-            .GroupBy(one => (one.Rule.By, one.Rule.Right), one => one.Name).OrderBy(group => group.Key))
+        StringBuilder text = new("```\nserver   requests\n");
+        foreach (IGrouping<AnsweredBy, string> group in
+            All().GroupBy(one => one.Rule.By, one => one.Name).OrderBy(group => group.Key))
         {
-            string line = $"{group.Key.By,-9}{group.Key.Right,-11}";
+            string line = $"{group.Key,-8}";
             foreach (string name in group.Order(StringComparer.Ordinal))
             {
                 if (line.Length + name.Length >= 100)
                 {
                     _ = text.Append(line).Append('\n');
-                    line = new string(' ', 20);
+                    line = new string(' ', 8);
                 }
                 line += $" {name}";
             }

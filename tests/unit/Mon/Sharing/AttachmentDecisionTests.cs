@@ -3,6 +3,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Events;
+using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
@@ -92,9 +93,10 @@ public sealed class AttachmentDecisionTests : SnapFixture
     {
         ulong number = Ok(Attach("h1", machine: "m1")).Attachment.Number;
         ControlRequest unmap = new() { ImageDetach = new() { Image = A, Number = number } };
-        Assert.Equal(CommandRight.Write, AttachmentCommands.RightFor(Mon.Map, unmap));
+        Demands demands = new(Mon.Facts);
+        Assert.Equal(AuthLevel.Write, Assert.IsType<ImagesDemand>(demands.Of(unmap, NoKeyNeeded.Instance)).Level);
         Ok(Attach("h1"));
-        Assert.Null(AttachmentCommands.RightFor(Mon.Map, unmap));
+        Assert.Equal(AuthLevel.Manage, Assert.IsType<ImagesDemand>(demands.Of(unmap, NoKeyNeeded.Instance)).Level);
     }
 
     [Fact]

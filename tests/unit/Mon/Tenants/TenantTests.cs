@@ -3,9 +3,12 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
+using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
+using Fastblock.Tests.Unit.Mon.Access;
 using Fastblock.Tests.Unit.Mon.Backups;
 using Google.Protobuf.Reflection;
 using Xunit;
@@ -24,6 +27,8 @@ public sealed class TenantTests
 
     private static readonly string[] Keys =
         ["alice", "alice-one", "alice", "alice-write", "alice", "alice-backup", "alice", "alice-read"];
+
+    private static readonly ControlRequest[] Forms = [.. AccessCases.All().Select(one => one.Request)];
 
     private readonly TenantWorld _model = new TenantWorld(perMille: PerMille).WithBackups();
 
@@ -78,13 +83,18 @@ public sealed class TenantTests
         }
     }
 
-    private static bool IsForTenants(FieldDescriptor kind) =>
-        RequestRules.Of((ControlRequest.CommandOneofCase)kind.FieldNumber) is
+    /// <summary>True if some form of a request needs no more than rights to images and pools.</summary>
+    private bool IsForTenants(FieldDescriptor kind)
+    {
+        if (kind.Name is "turn" or "gateway_announce" or "cluster_flags") { return false; }
+        if (RequestRules.Of((ControlRequest.CommandOneofCase)kind.FieldNumber).By is not AnsweredBy.Leader)
         {
-            By: AnsweredBy.Leader,
-            Right: CommandRight.None or CommandRight.Read or CommandRight.Backup or CommandRight.Write
-                or CommandRight.Manage,
-        } && kind.Name is not ("turn" or "gateway_announce");
+            return false;
+        }
+        Demands demands = new(_model.Mon.Facts);
+        return Forms.Where(kind.Accessor.HasValue).Any(request =>
+            demands.Of(request, NoKeyNeeded.Instance) is not (AdminDemand or ClusterDemand or NodeDemand));
+    }
 
     private static TenantWorld NewWorld(string other)
     {
