@@ -7,7 +7,7 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Osds;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

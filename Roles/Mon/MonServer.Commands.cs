@@ -7,7 +7,7 @@ using Fastblock.Net.Rpc;
 using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Raft.Host.Wire;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

@@ -3,7 +3,7 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Access;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

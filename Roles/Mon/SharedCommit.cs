@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Access;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;

@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Settings;

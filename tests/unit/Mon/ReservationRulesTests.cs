@@ -1,7 +1,7 @@
 using System;
 using System.Linq;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Fabrics;
 using Fastblock.Roles.Shared.Cluster;
 using Xunit;
 using static Fastblock.Net.Proto.ReservationAction;

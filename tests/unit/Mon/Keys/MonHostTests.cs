@@ -4,7 +4,7 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Access;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

@@ -1,7 +1,7 @@
 using System.Linq;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Transport;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Access;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Mon.Decisions;
+using Fastblock.Roles.Mon.Decisions.Access;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
