@@ -53,18 +53,27 @@ internal sealed class TenantGuard(MonFacts facts)
         return null;
     }
 
-    private PoolId PoolOf(ImageId id, MonChanges changes) => id == default ? default
-        : Map.TryGetImage(id, out ImageInfo? image) ? image.Pool
-        : changes.Entries.GetValueOrDefault(MapKeys.Image(id)) is { } made
-            ? RecordOwner.Of(MapKeys.Image(id), made).Pool : default;
+    private PoolId PoolOf(ImageId id, MonChanges changes)
+    {
+        if (id == default) { return default; }
+        if (Map.TryGetImage(id, out ImageInfo? image)) { return image.Pool; }
+        // The same command may make the image.
+        string key = MapKeys.Image(id);
+        return changes.Entries.GetValueOrDefault(key) is { } made ? RecordOwner.Of(key, made).Pool : default;
+    }
 
     /// <summary>A pool above its part still opens, moves and removes its images, and locks its snapshots. That adds a
     /// few fields of bounded size.</summary>
-    private static bool MayAlwaysGrow(string name, byte[]? before, byte[] after) =>
-        MapKeys.TryParseReservation(name, out _)
-        ? ReservationRecord.Parser.ParseFrom(after).Registrants.Count <= FreeUsers
-        : before is not null && (MapKeys.TryParseSnapshot(name, out _, out _)
-            || (MapKeys.TryParseImage(name, out _) && UsersIn(after) <= Math.Max(UsersIn(before), FreeUsers)));
+    private static bool MayAlwaysGrow(string name, byte[]? before, byte[] after)
+    {
+        if (MapKeys.TryParseReservation(name, out _))
+        {
+            return ReservationRecord.Parser.ParseFrom(after).Registrants.Count <= FreeUsers;
+        }
+        if (before is null) { return false; }
+        if (MapKeys.TryParseSnapshot(name, out _, out _)) { return true; }
+        return MapKeys.TryParseImage(name, out _) && UsersIn(after) <= Math.Max(UsersIn(before), FreeUsers);
+    }
 
     private static int UsersIn(byte[] value)
     {
@@ -73,10 +82,15 @@ internal sealed class TenantGuard(MonFacts facts)
     }
 
     /// <summary>True for the records without a pool that a tenant's own work changes. Each is bounded.</summary>
-    private bool IsBookkeeping(string name, MonChanges changes) =>
-        name is StoreKeys.NextImage or StoreKeys.Withdrawals or MapKeys.Uptime
-        || name == BackupKeys.NextSeries || BackupKeys.TryParse(name, BackupKeys.AllSeries, out _) // only with a plan
-        || name.StartsWith(StoreKeys.NsidHistory, StringComparison.Ordinal) // its own, or for its few older names
-        || (name.StartsWith(HostSecretCommands.Secrets, StringComparison.Ordinal) // its subsystem is judged
-            && changes.Has(MapKeys.Subsystem(name[HostSecretCommands.Secrets.Length..])));
+    private bool IsBookkeeping(string name, MonChanges changes)
+    {
+        if (name is StoreKeys.NextImage or StoreKeys.Withdrawals or MapKeys.Uptime) { return true; }
+        // A tenant gets a series only where an administrator has made a plan.
+        if (name == BackupKeys.NextSeries || BackupKeys.TryParse(name, BackupKeys.AllSeries, out _)) { return true; }
+        // These are the numbers of its own subsystems, or of its few older names.
+        if (name.StartsWith(StoreKeys.NsidHistory, StringComparison.Ordinal)) { return true; }
+        // Secrets change together with their subsystem, which is judged.
+        return name.StartsWith(HostSecretCommands.Secrets, StringComparison.Ordinal)
+            && changes.Has(MapKeys.Subsystem(name[HostSecretCommands.Secrets.Length..]));
+    }
 }

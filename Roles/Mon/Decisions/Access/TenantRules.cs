@@ -24,11 +24,9 @@ internal sealed class TenantRules(MonFacts facts)
     public MonVerdict? WhyNotName(ControlRequest request, ClientInfo key)
     {
         string? name = request.SubsystemCreate?.Subsystem ?? request.ImageOffer?.Nqn;
-        if (!Map.HasTenants || name is null || Nqns.Resolve(Map.Cluster!.Uuid, name) is not { } nqn
-            || TenantPart.ServesAll(key) || Sabotage.Is(SabotageKind.TenantNamesFree))
-        {
-            return null;
-        }
+        if (!Map.HasTenants || name is null || TenantPart.ServesAll(key)) { return null; }
+        if (Sabotage.Is(SabotageKind.TenantNamesFree)) { return null; }
+        if (Nqns.Resolve(Map.Cluster!.Uuid, name) is not { } nqn) { return null; } // the decision refuses it
         PoolId own = TenantPart.OfKey(Map, key).Pool;
         string serial = request.SubsystemCreate?.Serial ?? "";
         if (TenantPart.OfPool(Map, _owners.HomeOf(nqn)).Pool == own
@@ -36,10 +34,14 @@ internal sealed class TenantRules(MonFacts facts)
         {
             return null;
         }
-        return !Map.TryGetPool(own, out PoolInfo? pool) ? Forbid("that name is kept for a tenant: choose another")
-            : Forbid($"the names and serial numbers of this tenant's subsystems begin with '{pool.Name}.', as in "
-                + (request.SubsystemCreate is not null ? $"{pool.Name}.db"
-                    : $"--nqn {Nqns.Resolve(Map.Cluster.Uuid, $"{pool.Name}.db")}"));
+        if (!Map.TryGetPool(own, out PoolInfo? pool))
+        {
+            return Forbid("that name is kept for a tenant: choose another");
+        }
+        string example = $"{pool.Name}.db";
+        if (request.ImageOffer is not null) { example = $"--nqn {Nqns.Resolve(Map.Cluster.Uuid, example)}"; }
+        return Forbid(
+            $"the names and serial numbers of this tenant's subsystems begin with '{pool.Name}.', as in {example}");
     }
 
     /// <param name="key">Has the rights for the request.</param>
@@ -52,14 +54,11 @@ internal sealed class TenantRules(MonFacts facts)
                 + "cluster's gateways, or give 'fastblock nvmf' one image");
         }
         if (Sabotage.Is(SabotageKind.TenantLiftsLimits)) { return null; }
-        if (request.ImageLimit is { } limit && Map.TryGetImage(pool.Id, limit.Image, out ImageInfo? image)
-            && image.Limits.With(limit.Set, limit.Unset).In(pool) is var after
-            && !after.IsSame(after.Under(image.Limits.In(pool))))
+        if (request.ImageLimit is { } limit && RaisesLimit(limit, pool))
         {
             return Forbid("a tenant may lower a limit, but not raise or unset it: ask an administrator");
         }
-        if (request.Trash is { } trash && pool.GraceMillis > 0
-            && (trash.Force || (trash.GraceMs > 0 && trash.GraceMs < pool.GraceMillis)))
+        if (request.Trash is { } trash && ShortensGrace(trash, pool))
         {
             return Forbid($"pool {pool.Name} keeps removed images for {PeriodText.Format(pool.GraceMillis)}, and a "
                 + "tenant may not shorten that: ask an administrator");
@@ -68,6 +67,16 @@ internal sealed class TenantRules(MonFacts facts)
             : Forbid($"{key.Name} may not enlarge or rename an image, which takes the quota and the names of the whole "
                 + $"pool: {RightsAdvice.Grant(key.Name, $"--manage {pool.Name}")}");
     }
+
+    private bool RaisesLimit(LimitRequest request, PoolInfo pool)
+    {
+        if (!Map.TryGetImage(pool.Id, request.Image, out ImageInfo? image)) { return false; }
+        IoLimits after = image.Limits.With(request.Set, request.Unset).In(pool);
+        return !after.IsSame(after.Under(image.Limits.In(pool)));
+    }
+
+    private static bool ShortensGrace(TrashRequest request, PoolInfo pool) =>
+        pool.GraceMillis > 0 && (request.Force || (request.GraceMs > 0 && request.GraceMs < pool.GraceMillis));
 
     private bool TakesFromPool(ControlRequest request) =>
         (request.ImageRename ?? request.ImageRenameById) is not null || request.Trash is { Name.Length: > 0 }

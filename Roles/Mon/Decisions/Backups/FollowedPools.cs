@@ -17,10 +17,14 @@ internal sealed class FollowedPools(MonFacts facts)
     private BackupTable Table => facts.Store.Backups;
 
     /// <summary>True if the request adds a volume of a followed pool, with that pool's settings.</summary>
-    public bool Covers(MirrorChangeRequest request) => request is { Change: MirrorChange.Add, Mirror: { } mirror }
-        && Table.Repos.TryGetValue(request.Repo, out RepoRecord? repo)
-        && Names.TrySplit(mirror.Name, out string pool, out _)
-        && repo.Followed.Any(one => one.Name == pool && one.Mirror.Equals(new MirrorRecord(mirror) { Name = "" }));
+    public bool Covers(MirrorChangeRequest request)
+    {
+        if (request is not { Change: MirrorChange.Add, Mirror: { } mirror }) { return false; }
+        MirrorRecord settings = new(mirror) { Name = "" };
+        return Table.Repos.TryGetValue(request.Repo, out RepoRecord? repo)
+            && Names.TrySplit(mirror.Name, out string pool, out _)
+            && repo.Followed.Any(one => one.Name == pool && one.Mirror.Equals(settings));
+    }
 
     /// <summary>Lets a pool follow one of another cluster, instead of the one that it has followed so far.</summary>
     public MonVerdict Follow(ulong id, FollowedPool pool)

@@ -23,9 +23,9 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
 
     public async ReactorTask<MonVerdict> PollAsync(WorkPollRequest request, LeaderTime now)
     {
-        if (!UuidBytes.TryRead(request.Worker, out Guid instance) || instance == Guid.Empty
-            || request.Host.Length > BackupLimits.HostChars || !RequestChecks.IsPrintable(request.Host)
-            || request.Running.Count > 2 * BackupLimits.JobsOfWorker)
+        bool hasInstance = UuidBytes.TryRead(request.Worker, out Guid instance) && instance != Guid.Empty;
+        bool hasHost = request.Host.Length <= BackupLimits.HostChars && RequestChecks.IsPrintable(request.Host);
+        if (!hasInstance || !hasHost || request.Running.Count > 2 * BackupLimits.JobsOfWorker)
         {
             return Invalid($"a worker has a uuid, the name of a host, and at most {BackupLimits.JobsOfWorker} jobs");
         }
@@ -73,8 +73,11 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
             facts.JobPauses.NoteRepoWorks(series.Repo);
         }
         JobClass granted = facts.Workers.JobOf(series, nowNanos)?.Class ?? queue.ClassOf(series);
-        JobProgress progress = (worker.Jobs[series.Id] = JobOf(series, granted)).Progress;
-        (progress.DoneBytes, progress.TotalBytes) = (listed.DoneBytes, listed.TotalBytes);
+        RunningJob job = JobOf(series, granted);
+        worker.Jobs[series.Id] = job;
+        JobProgress progress = job.Progress;
+        progress.DoneBytes = listed.DoneBytes;
+        progress.TotalBytes = listed.TotalBytes;
         progress.LeftSeconds = listed.LeftSeconds;
         progress.Slowed = listed.Slowed;
     }
@@ -101,7 +104,9 @@ internal sealed class JobGrants(MonFacts facts, SeriesTargets targets, JobQueue 
     private JobOrder Grant(SeenWorker worker, SeriesRecord old, JobKind kind, MonChanges changes, LeaderTime now)
     {
         SeriesRecord series = _views.WithUsableWaiting(old);
-        (series.Turn, series.Worker, series.Job) = (facts.Store.Revision + 1, UuidBytes.ToBytes(worker.Instance), kind);
+        series.Turn = facts.Store.Revision + 1;
+        series.Worker = UuidBytes.ToBytes(worker.Instance);
+        series.Job = kind;
         series.VerifyAsked = false;
         series.Planned |= targets.RulesOf(series) is not null;
         changes.Put(series);

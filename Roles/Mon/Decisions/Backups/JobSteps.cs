@@ -35,10 +35,13 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
         };
     }
 
-    private static bool IsRepeated(SeriesRecord series, JobStepRequest request) => request.Turn != 0
-        && (request.Done is not null ? request.Turn == series.Accepted
-            : request.Failed is not null && request.Turn == series.Turn && request.Turn != series.Accepted
-                && series is { Worker.IsEmpty: true, Trouble.Length: > 0 });
+    private static bool IsRepeated(SeriesRecord series, JobStepRequest request)
+    {
+        if (request.Turn == 0) { return false; }
+        if (request.Done is not null) { return request.Turn == series.Accepted; }
+        bool hasFailed = series is { Worker.IsEmpty: true, Trouble.Length: > 0 } && series.Turn != series.Accepted;
+        return request.Failed is not null && request.Turn == series.Turn && hasFailed;
+    }
 
     private ControlReply OrderOf(SeriesRecord series, LeaderTime now) =>
         new() { JobOrder = _views.OrderOf(series, now) };
@@ -58,7 +61,9 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
             series.State.Lost = WorkerInput.Cut(step.Why);
             series.State.LostMs = step.Why.Length == 0 ? 0 : now.WallMillis;
         }
-        (series.Folder, series.Lineage, series.Era) = (step.Folder, step.Lineage, step.Era);
+        series.Folder = step.Folder;
+        series.Lineage = step.Lineage;
+        series.Era = step.Era;
         MonChanges changes = new(facts.Store);
         Put(changes, series, hasNewBase: false);
         return Do(changes, OrderOf(series, now));
@@ -82,11 +87,14 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
         }
         // A date in the future is from a clock that has jumped back since.
         if (series.Job is JobKind.Backup) { state.ProtectedMs = Math.Min(state.ProtectedMs, now.WallMillis); }
-        (state.Lost, state.LostMs) = (series.State.Lost, series.State.LostMs);
+        state.Lost = series.State.Lost;
+        state.LostMs = series.State.LostMs;
         if (series.VerifyAsked) { state.Verifying = new VerifyCursor(); }
         facts.Workers.Find(series.Worker)?.FailedNanos = null;
         bool isStuck = IsStuck(series, step, state, now.WallMillis);
-        (series.State, series.Worker, series.Accepted) = (state, ByteString.Empty, series.Turn);
+        series.State = state;
+        series.Worker = ByteString.Empty;
+        series.Accepted = series.Turn;
         foreach (ulong removed in step.Removed.Take(BackupLimits.Removals)) { _ = series.Removals.Remove(removed); }
         // After a change of its role, a series never runs the failed kind again.
         if (series.TroubleKind == series.Job || series.Job is JobKind.Mirror || series.TroubleKind is JobKind.Mirror)
@@ -130,7 +138,9 @@ internal sealed class JobSteps(MonFacts facts, SeriesTargets targets, MirrorStep
     {
         facts.Workers.Find(series.Worker)?.FailedNanos = nowNanos;
         series.Trouble = step.Text.Length > 0 ? WorkerInput.Cut(step.Text) : "its last job has failed";
-        (series.TroubleKind, series.TroubleOfRepo, series.Worker) = (series.Job, step.OfRepo, ByteString.Empty);
+        series.TroubleKind = series.Job;
+        series.TroubleOfRepo = step.OfRepo;
+        series.Worker = ByteString.Empty;
         series.LacksRoom = step.LacksRoom;
         SeriesReset.DropWaiting(series, held => held.Id == step.Unreadable);
         facts.JobPauses.Lengthen(series, nowNanos);

@@ -123,7 +123,8 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
         else if (KeepBase(series) is { } wrong) { return wrong; }
         series.State = series.Base is null ? new SeriesState()
             : new SeriesState { Manifest = old.Manifest, Backup = old.Backup, ProtectedMs = old.ProtectedMs };
-        (series.State.Rules, series.State.HighestEra) = (old.Rules, Math.Max(old.HighestEra, series.Era));
+        series.State.Rules = old.Rules;
+        series.State.HighestEra = Math.Max(old.HighestEra, series.Era);
         series.Removals.Clear();
         return Follow(series);
     }
@@ -149,8 +150,12 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
     private MonVerdict Follow(SeriesRecord series)
     {
         JobFolder follow = request.Follow;
-        (series.Role, series.Mirror, series.CreatedMs) = (SeriesRole.Standby, Settings(), now.WallMillis);
-        (series.Folder, series.Lineage, series.Era) = (follow.Folder, follow.Lineage, follow.Era);
+        series.Role = SeriesRole.Standby;
+        series.Mirror = Settings();
+        series.CreatedMs = now.WallMillis;
+        series.Folder = follow.Folder;
+        series.Lineage = follow.Lineage;
+        series.Era = follow.Era;
         return Restart(series);
     }
 
@@ -203,7 +208,8 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
         if (series.Role is SeriesRole.Primary) { return WrongRole(series); }
         End.ChooseMoment(series);
         if ((End.WhyIncomplete(series) ?? WhyNeedsForce(series)) is { } refusal) { return refusal; }
-        (series.Role, series.Turn) = (SeriesRole.Promoting, facts.Store.Revision + 1);
+        series.Role = SeriesRole.Promoting;
+        series.Turn = facts.Store.Revision + 1;
         return Restart(series);
     }
 
@@ -247,7 +253,8 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
     /// <summary>Puts a series with a new role. Its job and its waiting snapshots were those of the old one.</summary>
     private MonVerdict Restart(SeriesRecord series)
     {
-        (series.Worker, series.VerifyAsked) = (ByteString.Empty, false);
+        series.Worker = ByteString.Empty;
+        series.VerifyAsked = false;
         series.Waiting.Clear();
         return Hurry(series);
     }
@@ -274,10 +281,16 @@ internal sealed class MirrorCommands(MonFacts facts, OwnerCommands owners, Mirro
         request.Follow is { Lineage: not 0, Era: < int.MaxValue, Folder: [_, ..] folder }
             && RequestChecks.IsText(folder) ? null : Invalid("a mirror needs a folder to follow");
 
-    private MonVerdict? WhyNotSettings() => request.Mirror is not { BytesPerSecond: >= 0 } mirror
-        || !Names.IsValid(mirror.Site) || (mirror.Name.Length > 0 && !Names.TrySplit(mirror.Name, out _, out _))
-            ? Invalid($"a mirror needs the name of its site: {Names.Rule}")
-        : mirror.Pool.Length > 0 && !Map.TryGetPool(mirror.Pool, out _) ? NoSuchPool(mirror.Pool) : null;
+    private MonVerdict? WhyNotSettings()
+    {
+        MirrorRecord? mirror = request.Mirror;
+        bool hasValidName = mirror is not { Name.Length: > 0 } || Names.TrySplit(mirror.Name, out _, out _);
+        if (mirror is not { BytesPerSecond: >= 0 } || !Names.IsValid(mirror.Site) || !hasValidName)
+        {
+            return Invalid($"a mirror needs the name of its site: {Names.Rule}");
+        }
+        return mirror.Pool.Length > 0 && !Map.TryGetPool(mirror.Pool, out _) ? NoSuchPool(mirror.Pool) : null;
+    }
 
     private MirrorRecord Settings() => new()
     {

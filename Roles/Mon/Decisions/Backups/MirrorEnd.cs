@@ -23,10 +23,7 @@ internal sealed class MirrorEnd(MonFacts facts, MonChanges changes)
     private ClusterMap Map => facts.Map;
 
     /// <returns>Null if the standbys can be brought to one moment, otherwise the refusal.</returns>
-    public MonVerdict? WhyIncomplete(SeriesRecord series) =>
-        series.Members.All(member => _targets.FindImage(member.Image)?.StandbyOf == series.Id)
-        && (MirrorRules.IsUntouched(series) || (WithOwnState(series) is [_, ..] own ? own.All(HasLast)
-            : series.Base?.Images.All(image => Exists(image, series.Base.Id)) is true)) ? null
+    public MonVerdict? WhyIncomplete(SeriesRecord series) => IsComplete(series) ? null
         : WrongState($"{SeriesTargets.NameOf(Map, series)} has no complete copy of a backup: wait for one, or end the "
             + "mirror with 'fastblock mirror rm --force'");
 
@@ -90,8 +87,16 @@ internal sealed class MirrorEnd(MonFacts facts, MonChanges changes)
             if (isMirror && series!.Members.Any(one => one.Image == member.Image)) { continue; }
             Unmark(member.Image, request.Series, isComplete: false);
         }
-        return isMirror ? Remove(series!, isRolledBack: false)
-            : changes.IsEmpty ? WrongState("it is no standby in this cluster") : Do(changes);
+        if (isMirror) { return Remove(series!, isRolledBack: false); }
+        return changes.IsEmpty ? WrongState("it is no standby in this cluster") : Do(changes);
+    }
+
+    private bool IsComplete(SeriesRecord series)
+    {
+        if (!series.Members.All(member => _targets.FindImage(member.Image)?.StandbyOf == series.Id)) { return false; }
+        if (MirrorRules.IsUntouched(series)) { return true; }
+        if (WithOwnState(series) is [_, ..] own) { return own.All(HasLast); }
+        return series.Base is { } held && held.Images.All(image => Exists(image, held.Id));
     }
 
     /// <summary>An heir keeps its base, so that its first backup can build on the last one of the former primary.

@@ -27,7 +27,7 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
     public MonVerdict? Standby(SeriesRecord series, JobStandby step, MonChanges changes, LeaderTime now)
     {
         if (series.Role is not SeriesRole.Standby) { return WrongState("only the job of a mirror makes standbys"); }
-        if (WhyNot(step, now) is { } wrong) { return wrong; }
+        if (WhyNot(step) is { } wrong) { return wrong; }
         if (series.Members.FirstOrDefault(one => one.Member == step.Member) is not { } member)
         {
             if (series.Members.Count >= MaxMembers)
@@ -67,8 +67,10 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
         {
             // The demotion has dropped all waiting snapshots, so a new base was taken after it.
             if (done.Snapshot == 0) { return Invalid("the last backup of a demoted primary needs a new snapshot"); }
-            (series.Role, series.State.Heir) = (SeriesRole.Standby, series.Mirror.Heir);
-            (series.Mirror.Heir, series.Mirror.Inherited) = (ByteString.Empty, "");
+            series.Role = SeriesRole.Standby;
+            series.State.Heir = series.Mirror.Heir;
+            series.Mirror.Heir = ByteString.Empty;
+            series.Mirror.Inherited = "";
             series.Removals.Clear();
             return null;
         }
@@ -195,23 +197,33 @@ internal sealed class MirrorSteps(MonFacts facts, ImageCommands images)
 
     private MonVerdict Resize(SeriesRecord series, ImageInfo image, JobStandby step)
     {
-        string? wrong = image.StandbyOf != series.Id ? "is no standby of this mirror any more"
-            : image.Encryption != ImageCipherInfo.Of(step.Cipher, step.KeyCheck)
-                ? "has another data key than its backup" : null;
-        if (image.SectorBytes != SectorSize.FromField(step.SectorBytes))
+        if (FindDifference(series, image, step) is { } wrong)
         {
-            wrong ??= "has other sectors than its backup";
+            return Failed($"{Map.FullName(image.Id)} {wrong}: remove the mirror");
         }
-        if (wrong is not null) { return Failed($"{Map.FullName(image.Id)} {wrong}: remove the mirror"); }
         string pool = Map.TryGetPool(image.Pool, out PoolInfo? info) ? info.Name : "";
         return images.Resize(new() { Pool = pool, Name = image.Name, SizeBytes = step.SizeBytes, AllowShrink = true });
     }
 
-    private MonVerdict? WhyNot(JobStandby step, LeaderTime now) =>
-        step.Keys.Count > ClusterLimits.MaxImageKeys ? Invalid("the backup has too many key slots")
-        : step.Keys.Select(ImageKeyCommands.WhyNot).FirstOrDefault(why => why is not null) is { } bad ? Invalid(bad)
-        : WriterCommands.WhyNotAllow(Math.Max(1, step.MaxWriters)) is { } many
-            ? AsFailure(many) : null;
+    private static string? FindDifference(SeriesRecord series, ImageInfo image, JobStandby step)
+    {
+        if (image.StandbyOf != series.Id) { return "is no standby of this mirror any more"; }
+        if (image.Encryption != ImageCipherInfo.Of(step.Cipher, step.KeyCheck))
+        {
+            return "has another data key than its backup";
+        }
+        return image.SectorBytes == SectorSize.FromField(step.SectorBytes) ? null : "has other sectors than its backup";
+    }
+
+    private static MonVerdict? WhyNot(JobStandby step)
+    {
+        if (step.Keys.Count > ClusterLimits.MaxImageKeys) { return Invalid("the backup has too many key slots"); }
+        foreach (ImageKeySlot slot in step.Keys)
+        {
+            if (ImageKeyCommands.WhyNot(slot) is { } wrong) { return Invalid(wrong); }
+        }
+        return WriterCommands.WhyNotAllow(Math.Max(1, step.MaxWriters)) is { } many ? AsFailure(many) : null;
+    }
 
     /// <summary>A worker would take STATUS_WRONG_STATE for the loss of its turn, and not report it.</summary>
     private static MonVerdict AsFailure(MonVerdict refusal) =>

@@ -34,7 +34,8 @@ internal sealed class PlanCommands(MonFacts facts, SeriesTargets targets)
             ?? facts.Map.Snapshots.Groups.GetValueOrDefault(plan.Group)?.Pool ?? plan.Pool;
         PlanRecord? old = Table.FindPlan(plan.Repo, plan.Pool, plan.Image, plan.Group);
         if (old is null && WhyNoRoom() is { } full) { return full; }
-        (plan.Id, plan.CreatedMs) = (old?.Id ?? facts.Store.Revision + 1, old?.CreatedMs ?? wallMillis);
+        plan.Id = old?.Id ?? facts.Store.Revision + 1;
+        plan.CreatedMs = old?.CreatedMs ?? wallMillis;
         MonChanges changes = RepoCommands.BeginChange(facts.Store);
         changes.Put(plan);
         return Do(changes);
@@ -71,13 +72,15 @@ internal sealed class PlanCommands(MonFacts facts, SeriesTargets targets)
     public string? WhyWrong(PlanRules rules)
     {
         long least = facts.Options.Backups.LeastPeriodMillis;
-        return !IsPeriod(rules.EveryMs) || (rules.VerifyMs != 0 && !IsPeriod(rules.VerifyMs))
-                || (rules.RefreshMs != 0 && !IsPeriod(rules.RefreshMs))
-                ? $"each period of a plan is {PeriodText.Format(least)} to 100 years"
-            : rules.BytesPerSecond < 0 ? "the rate of a plan is not negative"
-            : KeepRules.CountsOf(rules.Keep ?? new KeepRule()).All(count => count == 0)
-                ? "a plan must keep at least one backup" : TimeOfDay.WhyWrong(rules);
+        if (!IsPeriod(rules.EveryMs) || !IsPeriodOrZero(rules.VerifyMs) || !IsPeriodOrZero(rules.RefreshMs))
+        {
+            return $"each period of a plan is {PeriodText.Format(least)} to 100 years";
+        }
+        if (rules.BytesPerSecond < 0) { return "the rate of a plan is not negative"; }
+        bool keepsNone = KeepRules.CountsOf(rules.Keep ?? new KeepRule()).All(count => count == 0);
+        return keepsNone ? "a plan must keep at least one backup" : TimeOfDay.WhyWrong(rules);
 
         bool IsPeriod(long millis) => millis >= least && millis <= ClusterLimits.MaxKeepMillis;
+        bool IsPeriodOrZero(long millis) => millis == 0 || IsPeriod(millis);
     }
 }

@@ -36,7 +36,8 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
 
     public MonVerdict Add(RepoAddRequest request, long nowNanos)
     {
-        (RepoRecord given, RepoAccess access) = (request.Repo ?? new(), request.Access ?? new());
+        RepoRecord given = request.Repo ?? new();
+        RepoAccess access = request.Access ?? new();
         if (WhyWrong(given, access) is { } wrong) { return Invalid(wrong); }
         RepoRecord? old = Table.FindRepo(given.Name);
         if ((old is null ? WhyNotNew(given, nowNanos) : WhyNotSame(old, access)) is { } refusal) { return refusal; }
@@ -101,10 +102,15 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
     private bool Moves(RepoRecord old, RepoRecord given, RepoAccess access) => old.Location != given.Location
         || AccessOf(old)?.Endpoint != access.Endpoint || (access.Folder.Length > 0 && old.Host != given.Host);
 
-    private MonVerdict? WhyNotSame(RepoRecord old, RepoAccess access) =>
-        old.Uuid != access.Uuid ? Differs($"another repository is called {old.Name} already: choose another name")
-        : AccessOf(old) is { } known && !RepoKeys.Continues(access, known)
+    private MonVerdict? WhyNotSame(RepoRecord old, RepoAccess access)
+    {
+        if (old.Uuid != access.Uuid)
+        {
+            return Differs($"another repository is called {old.Name} already: choose another name");
+        }
+        return AccessOf(old) is { } known && !RepoKeys.Continues(access, known)
             ? Differs($"repository {old.Name} has another key, and only that one opens all its backups") : null;
+    }
 
     private MonVerdict? WhyNotNew(RepoRecord given, long nowNanos)
     {
@@ -120,15 +126,21 @@ internal sealed class RepoCommands(MonFacts facts, SeriesTargets targets)
         return RequestChecks.WhyNoRoom(facts, "repositories");
     }
 
-    private static string? WhyWrong(RepoRecord repo, RepoAccess access) =>
-        !Names.IsValid(repo.Name) ? $"that is not a name for a repository: {Names.Rule}"
-        : repo.Uuid.Length != UuidLength || repo.Uuid != access.Uuid || access.Key.Length is not (0 or KeyLength)
-            || access.FormerKeys.Any(former => former.Length != KeyLength || access.Key.IsEmpty)
-            ? "the uuid or the key of the repository makes no sense"
-        : !WorkerInput.IsName(repo.Location) || !WorkerInput.IsName(repo.Host)
-            || repo.Host.Length > BackupLimits.HostChars
-            ? $"a location is one line of at most {BackupLimits.TextChars} characters, a host of {BackupLimits.HostChars}"
-        : access.CalculateSize() > BackupLimits.AccessBytes
-            ? $"the credentials and certificates exceed {BackupLimits.AccessBytes} bytes: give only the store's authority"
-        : null;
+    private static string? WhyWrong(RepoRecord repo, RepoAccess access)
+    {
+        if (!Names.IsValid(repo.Name)) { return $"that is not a name for a repository: {Names.Rule}"; }
+        bool isUuidValid = repo.Uuid.Length == UuidLength && repo.Uuid == access.Uuid;
+        bool areKeysValid = access.Key.IsEmpty ? access.FormerKeys.Count == 0
+            : access.FormerKeys.Append(access.Key).All(key => key.Length == KeyLength);
+        if (!isUuidValid || !areKeysValid) { return "the uuid or the key of the repository makes no sense"; }
+        bool isHostValid = WorkerInput.IsName(repo.Host) && repo.Host.Length <= BackupLimits.HostChars;
+        if (!WorkerInput.IsName(repo.Location) || !isHostValid)
+        {
+            return $"a location is one line of at most {BackupLimits.TextChars} characters, a host of "
+                + $"{BackupLimits.HostChars}";
+        }
+        if (access.CalculateSize() <= BackupLimits.AccessBytes) { return null; }
+        return $"the credentials and certificates exceed {BackupLimits.AccessBytes} bytes: give only the store's "
+            + "authority";
+    }
 }

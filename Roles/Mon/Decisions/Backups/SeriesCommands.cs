@@ -47,7 +47,8 @@ internal sealed class SeriesCommands(MonFacts facts, SeriesTargets targets, Back
         if (Table.Series.GetValueOrDefault(request.Series) is not { } old) { return NoSuchSeries(); }
         string name = SeriesTargets.NameOf(facts.Map, old);
         if (old.Role is not SeriesRole.Primary) { return WrongState($"{name} is a standby: do that at its primary"); }
-        (SeriesRecord series, MonChanges changes) = (old.Clone(), new MonChanges(facts.Store));
+        SeriesRecord series = old.Clone();
+        MonChanges changes = new MonChanges(facts.Store);
         switch (request.Change)
         {
             case SeriesChange.Verify or SeriesChange.RemoveBackup when series.State.Catalog.Length == 0:
@@ -55,7 +56,8 @@ internal sealed class SeriesCommands(MonFacts facts, SeriesTargets targets, Back
             case SeriesChange.Verify when targets.FindImage(series.Image) is { IsNamed: false }:
                 return WrongState($"{name} is in the trash");
             case SeriesChange.Verify:
-                (series.State.Verifying, series.VerifyAsked) = (new VerifyCursor(), true);
+                series.State.Verifying = new VerifyCursor();
+                series.VerifyAsked = true;
                 return Put(changes, series, clears: series.TroubleKind is JobKind.Verify, rights, now);
             case SeriesChange.RemoveBackup when series.Removals.Count >= BackupLimits.Removals:
                 return WrongState($"{BackupLimits.Removals} removed backups of {name} wait for a worker: try later");
@@ -79,7 +81,8 @@ internal sealed class SeriesCommands(MonFacts facts, SeriesTargets targets, Back
 
     private MonVerdict Prepare(SeriesChangeRequest request, Rights rights, LeaderTime now)
     {
-        (ulong image, ulong group) = (request.Group == 0 ? request.Image : 0, request.Group);
+        ulong image = request.Group == 0 ? request.Image : 0;
+        ulong group = request.Group;
         if (group == 0 && targets.FindImage(image) is null) { return NoSuchImage(image); }
         if (group != 0 && !facts.Map.Snapshots.Groups.ContainsKey(group)) { return NoSuchGroup($"with id {group}"); }
         if (Table.FindRepo(request.Repo) is not { } repo)
@@ -91,13 +94,14 @@ internal sealed class SeriesCommands(MonFacts facts, SeriesTargets targets, Back
         SeriesRecord? old = Table.FindSeries(repo.Id, image, group);
         SeriesRecord series =
             old?.Clone() ?? new SeriesWriter(facts, changes).New(repo.Id, image, group, now.WallMillis);
+        if (WhyNotNow(targets, series, rights, now.WallMillis) is { } refusal) { return refusal; }
         // Any other key could otherwise end the warning and the back-off at will.
-        MonVerdict? failing = !rights.IsAdmin
-            && (series.Trouble.Length > 0 || facts.JobPauses.SilencesOf(series) > 1)
-            ? WrongState("its backups are failing: an administrator sees the reason in 'fastblock backup status'")
-            : null;
-        return WhyNotNow(targets, series, rights, now.WallMillis) ?? failing ?? (old is null ? WhyNoRoom(facts) : null)
-            ?? Put(changes, series, clears: true, rights, now);
+        if (!rights.IsAdmin && (series.Trouble.Length > 0 || facts.JobPauses.SilencesOf(series) > 1))
+        {
+            return WrongState("its backups are failing: an administrator sees the reason in 'fastblock backup status'");
+        }
+        if (old is null && WhyNoRoom(facts) is { } full) { return full; }
+        return Put(changes, series, clears: true, rights, now);
     }
 
     /// <param name="clears">True if the command waits for a job, and would take the old trouble for its own.</param>

@@ -101,7 +101,11 @@ internal sealed class SeriesHold(MonFacts facts, SeriesTargets targets, ControlR
                 && (isStandby ? one.Id == old?.Id : !SeriesWriter.Names(series, one)));
         }
         HeldSnapshots held = new() { Id = id, Images = { _images }, Asked = IsAsked };
-        if (!IsAsked) { (held.Turn, held.Sequence) = (_request.Turn, command.ClientSequence); }
+        if (!IsAsked)
+        {
+            held.Turn = _request.Turn;
+            held.Sequence = command.ClientSequence;
+        }
         else if (!rights.IsAdmin) { series.AskedMs = wallMillis; }
         series.Waiting.Add(held);
         changes.Put(series);

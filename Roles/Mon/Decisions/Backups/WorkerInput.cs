@@ -23,9 +23,13 @@ internal static class WorkerInput
     public static SeriesState? Fit(SeriesState? given)
     {
         if (given?.Clone() is not { } state) { return null; }
-        (state.Damage, state.Differs) = (Cut(state.Damage), Cut(state.Differs));
-        (state.Warning, state.Split, state.Backup) = (Cut(state.Warning), Cut(state.Split), Cut(state.Backup));
-        (state.ProtectedMs, state.VerifiedMs) = (Date(state.ProtectedMs), Date(state.VerifiedMs));
+        state.Damage = Cut(state.Damage);
+        state.Differs = Cut(state.Differs);
+        state.Warning = Cut(state.Warning);
+        state.Split = Cut(state.Split);
+        state.Backup = Cut(state.Backup);
+        state.ProtectedMs = Date(state.ProtectedMs);
+        state.VerifiedMs = Date(state.VerifiedMs);
         state.TidyMs = Date(state.TidyMs);
         state.StoredBytes = Math.Clamp(state.StoredBytes, 0, long.MaxValue / 2);
         state.UndeletedBytes = Math.Clamp(state.UndeletedBytes, 0, state.StoredBytes);

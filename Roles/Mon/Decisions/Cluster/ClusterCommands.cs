@@ -117,7 +117,8 @@ internal sealed class ClusterCommands(MonFacts facts)
         List<MonInfo> with = [.. mons, new MonInfo(new MonId(id), address, store, MonRecordState.MonJoining, key)];
         MonList.Put(changes, Map.Cluster!, with);
         ControlReply reply = AddResult(id, with);
-        (reply.MonAddResult.Certificate, reply.MonAddResult.Authority) = (certificate, authority);
+        reply.MonAddResult.Certificate = certificate;
+        reply.MonAddResult.Authority = authority;
         return Do(changes, reply);
     }
 

@@ -19,7 +19,11 @@ internal sealed class MonBackupPages(MonFacts facts)
 
     public MonVerdict Page(MonBackupRequest request, long wallMillis)
     {
-        if (request.Revision == 0) { (_values, _revision) = ([.. facts.Store.Values], facts.Store.Revision); }
+        if (request.Revision == 0)
+        {
+            _values = [.. facts.Store.Values];
+            _revision = facts.Store.Revision;
+        }
         else if (request.Revision != _revision || request.From >= _values.Count)
         {
             return Refuse(ControlStatus.StatusWrongState,
@@ -29,7 +33,8 @@ internal sealed class MonBackupPages(MonFacts facts)
         if (request.Revision == 0)
         {
             (uint id, byte[] secret) = facts.Self();
-            (page.MonId, page.MonSecret) = (id, ByteString.CopyFrom(secret));
+            page.MonId = id;
+            page.MonSecret = ByteString.CopyFrom(secret);
         }
         int at = request.Revision == 0 ? 0 : (int)request.From;
         for (int bytes = 0; at < _values.Count && bytes < MonLimits.PushBytes; at++)

@@ -19,14 +19,12 @@ internal sealed class FreshIds(MonFacts facts, Prng prng)
     /// is enough for this process, once it is stored.</summary>
     public void SkipUnheard(MonChanges changes, string counter, int most)
     {
+        if (_gapEnds.TryGetValue(counter, out ulong end) && facts.Store.Counter(counter) >= end) { return; }
         // The OSDs may have gone back with the store, and two images with one id would share their data.
         bool doubtsOsds = facts.MayBeCopy && counter == StoreKeys.NextImage;
-        if ((_gapEnds.TryGetValue(counter, out ulong end) && facts.Store.Counter(counter) >= end)
-            || !facts.Map.Osds.Exists(osd => osd.Boots > 0 && (doubtsOsds || !facts.OsdReports.HasHeard(osd.Id)))
-            || Sabotage.Is(SabotageKind.IdsRepeat))
-        {
-            return;
-        }
+        bool mayKnowMore =
+            facts.Map.Osds.Exists(osd => osd.Boots > 0 && (doubtsOsds || !facts.OsdReports.HasHeard(osd.Id)));
+        if (!mayKnowMore || Sabotage.Is(SabotageKind.IdsRepeat)) { return; }
         Reached.Mark("mon: ids passed by before an OSD is heard");
         ulong count = (ulong)prng.Between(most / 10, most);
         _gapEnds[counter] = changes.Take(counter, first: 1, count) + count;

@@ -24,14 +24,7 @@ internal static class IfMissing
             return Differs($"there is an image {facts.Map.FullName(image.Id)} already, with sectors of "
                 + $"{image.SectorBytes} bytes");
         }
-        string? other =
-            (parent?.Image, parent?.Snapshot) != (request.Parent?.Image, request.Parent?.Snapshot) ? "another parent"
-            : image.SizeBytes != (request.SizeBytes == 0 ? parent?.SizeBytes : request.SizeBytes)
-                ? $"a size of {image.SizeBytes} bytes"
-            : (image.Encryption?.Cipher ?? 0) != request.Cipher ? "another choice of encryption"
-            : image.Writers.Most != Math.Max(1, request.Writers) ? "another number of writers"
-            : image.Unfinished is { } mark && mark.Kind != request.Unfinished?.Kind ? "unfinished contents"
-            : !LabelRules.Contain(facts.Store.LabelsOf(image.Id.Value), request.Labels) ? "other labels" : null;
+        string? other = FindDifference(facts, image, request);
         return other is not null ? Differs($"there is an image {facts.Map.FullName(image.Id)} already, with {other}")
             : Answer(new ControlReply { ImageCreateResult = new() { Id = image.Id.Value, Existed = true } });
     }
@@ -44,12 +37,33 @@ internal static class IfMissing
             .Where(part => facts.Map.TryGetImage(new ImageId(part.Image), out ImageInfo? image) && image.IsNamed)
             .Select(part => facts.Map.Snapshots.Find(new ImageId(part.Image), part.Name)).OfType<SnapshotRecord>()];
         if (found is not [{ } first, ..]) { return null; }
-        string? other = found.Length < parts.Length ? "but not all the others"
-            : found.Any(one => one.Id != first.Id) ? "but the others are not of its moment"
-            : request.Group != 0 && first.Group != request.Group ? "but not as a part of this group's"
-            : !found.All(one => LabelRules.Contain(facts.Store.LabelsOf(one.Image, one.Id), request.Labels))
-                ? "with other labels" : null;
+        string? other = FindDifference(facts, found, request, parts.Length);
         return other is not null ? Differs($"there is a snapshot {facts.Map.FullName(first)} already, {other}")
             : Answer(new ControlReply { SnapshotListResult = new() { Id = first.Id, Existed = true } });
+    }
+
+    private static string? FindDifference(MonFacts facts, ImageInfo image, ImageCreateRequest request)
+    {
+        AncestorRecord? parent = image.AncestorsOf(0).FirstOrDefault();
+        if ((parent?.Image, parent?.Snapshot) != (request.Parent?.Image, request.Parent?.Snapshot))
+        {
+            return "another parent";
+        }
+        long? wantedBytes = request.SizeBytes == 0 ? parent?.SizeBytes : request.SizeBytes;
+        if (image.SizeBytes != wantedBytes) { return $"a size of {image.SizeBytes} bytes"; }
+        if ((image.Encryption?.Cipher ?? 0) != request.Cipher) { return "another choice of encryption"; }
+        if (image.Writers.Most != Math.Max(1, request.Writers)) { return "another number of writers"; }
+        if (image.Unfinished is { } mark && mark.Kind != request.Unfinished?.Kind) { return "unfinished contents"; }
+        return LabelRules.Contain(facts.Store.LabelsOf(image.Id.Value), request.Labels) ? null : "other labels";
+    }
+
+    private static string? FindDifference(MonFacts facts, SnapshotRecord[] found, SnapshotCreateRequest request,
+        int wanted)
+    {
+        if (found.Length < wanted) { return "but not all the others"; }
+        if (found.Any(one => one.Id != found[0].Id)) { return "but the others are not of its moment"; }
+        if (request.Group != 0 && found[0].Group != request.Group) { return "but not as a part of this group's"; }
+        bool haveLabels = found.All(one => LabelRules.Contain(facts.Store.LabelsOf(one.Image, one.Id), request.Labels));
+        return haveLabels ? null : "with other labels";
     }
 }

@@ -91,11 +91,18 @@ internal sealed class HostSecretCommands(MonFacts facts, SubsystemCommands subsy
 
     private static string? WhyWrong(HostSecretRecord given)
     {
-        string? host = given.Secret.Length > 0 ? ChapSecret.Read(given.Secret, out _) : null;
-        string? own = given.ControllerSecret.Length > 0 ? ChapSecret.Read(given.ControllerSecret, out _) : null;
-        string? tls = given.TlsKey.Length > 0 ? TlsSecret.Read(given.TlsKey, out _) : null;
-        return host is not null ? $"the host's secret is not one: {host}"
-            : own is not null ? $"the subsystem's secret is not one: {own}"
-            : tls is not null ? $"the TLS key is not one: {tls}" : null;
+        if (given.Secret.Length > 0 && ChapSecret.Read(given.Secret, out _) is { } host)
+        {
+            return $"the host's secret is not one: {host}";
+        }
+        if (given.ControllerSecret.Length > 0 && ChapSecret.Read(given.ControllerSecret, out _) is { } own)
+        {
+            return $"the subsystem's secret is not one: {own}";
+        }
+        if (given.TlsKey.Length > 0 && TlsSecret.Read(given.TlsKey, out _) is { } tls)
+        {
+            return $"the TLS key is not one: {tls}";
+        }
+        return null;
     }
 }

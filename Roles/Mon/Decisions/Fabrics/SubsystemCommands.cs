@@ -109,10 +109,12 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
         if (!TryFind(request.Subsystem, out SubsystemInfo subsystem, out MonVerdict refusal)) { return refusal; }
         if (FindVolume(request.Pool, request.Image) is not (ImageId image, ulong snapshot))
         {
-            string kind = request.Image.Contains('@', StringComparison.Ordinal) ? "snapshot" : "image";
+            bool isSnapshot = request.Image.Contains('@', StringComparison.Ordinal);
+            string kind = isSnapshot ? "snapshot" : "image";
+            ErrorCode code = isSnapshot ? ErrorCode.NoSnapshot : ErrorCode.NoImage;
+            if (!Map.TryGetPool(request.Pool, out _)) { code = ErrorCode.NoPool; }
             return Refuse(ControlStatus.StatusNotFound, $"there is no {kind} {request.Pool}/{request.Image}")
-                .With(!facts.Map.TryGetPool(request.Pool, out _) ? ErrorCode.NoPool
-                    : kind == "image" ? ErrorCode.NoImage : ErrorCode.NoSnapshot);
+                .With(code);
         }
         _ = Map.TryGetImage(image, out ImageInfo? info);
         NamespaceInfo added = new(request.Nsid & ~(NamespaceInfo.LargeBlocksAsked | NamespaceInfo.ReadOnlyAsked), image,
@@ -357,13 +359,15 @@ internal sealed class SubsystemCommands(MonFacts facts, Prng prng)
     {
         string[] parts = name.Split('@', 2);
         if (!Map.TryGetImage(pool, parts[0], out ImageInfo? image)) { return null; }
-        return (parts.Length == 1 ? 0 : Map.Snapshots.Find(image.Id, parts[1])?.Id) is { } id ? (image.Id, id) : null;
+        if (parts.Length == 1) { return (image.Id, 0); }
+        return Map.Snapshots.Find(image.Id, parts[1]) is { } snapshot ? (image.Id, snapshot.Id) : null;
     }
 
     /// <summary>Finds a subsystem by its short name or its NQN.</summary>
     public bool TryFind(string name, out SubsystemInfo subsystem, out MonVerdict refusal)
     {
-        (subsystem, refusal) = (new SubsystemInfo(), default);
+        subsystem = new SubsystemInfo();
+        refusal = default;
         if (Nqns.Resolve(Map.Cluster!.Uuid, name) is not { } nqn)
         {
             refusal = NoName(name);

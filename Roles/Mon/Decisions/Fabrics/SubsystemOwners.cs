@@ -36,14 +36,19 @@ internal sealed class SubsystemOwners(MonFacts facts)
     public SubsystemInfo ChangedBy(SubsystemInfo subsystem, Rights rights, bool letsIn)
     {
         if (rights is not KeyRights(var key) || key.Allows(AuthLevel.Manage, default)) { return subsystem; }
+        if (subsystem.Pool == default)
+        {
+            PoolInfo? first = Map.Pools.FirstOrDefault(pool => key.Allows(AuthLevel.Manage, pool.Id));
+            subsystem = subsystem with { Pool = first?.Id ?? default };
+        }
+        if (!letsIn) { return subsystem; }
+        bool isOnlyKey = subsystem.AllowedBy.Length == 0 || subsystem.AllowedBy == key.Name;
+        bool managesSingleImages = key.Grants.Any(grant =>
+            grant is { Level: AuthLevel.Manage, Pool: { } pool } && !key.Allows(AuthLevel.Manage, pool));
         return subsystem with
         {
-            Pool = subsystem.Pool != default ? subsystem.Pool
-                : Map.Pools.FirstOrDefault(pool => key.Allows(AuthLevel.Manage, pool.Id))?.Id ?? default,
-            AllowedBy = !letsIn || subsystem.AllowedBy == key.Name ? subsystem.AllowedBy
-                : subsystem.AllowedBy.Length == 0 ? key.Name : Several,
-            IsNarrow = subsystem.IsNarrow || (letsIn && key.Grants.Any(grant =>
-                grant is { Level: AuthLevel.Manage, Pool: { } pool } && !key.Allows(AuthLevel.Manage, pool))),
+            AllowedBy = isOnlyKey ? key.Name : Several,
+            IsNarrow = subsystem.IsNarrow || managesSingleImages,
         };
     }
 
@@ -57,9 +62,10 @@ internal sealed class SubsystemOwners(MonFacts facts)
         {
             return WrongState($"subsystem {name} belongs to another pool, and a tenant shares none: make a new one");
         }
-        bool isTrusted = subsystem.AllowedBy.Length == 0 || Sabotage.Is(SabotageKind.SubsystemOwnerIgnored)
-            || (Map.Clients.TryGet(subsystem.AllowedBy, out ClientInfo? key)
-                && key.Allows(AuthLevel.Manage, image.Pool, image.Id));
+        bool isAllowedByManager = Map.Clients.TryGet(subsystem.AllowedBy, out ClientInfo? key)
+            && key.Allows(AuthLevel.Manage, image.Pool, image.Id);
+        bool isTrusted =
+            subsystem.AllowedBy.Length == 0 || isAllowedByManager || Sabotage.Is(SabotageKind.SubsystemOwnerIgnored);
         string pool = Map.FullName(subsystem.Namespaces.Count > 0 ? subsystem.Pool : image.Pool, "").TrimEnd('/');
         return isTrusted ? null : WrongState($"keys for other images have let hosts into subsystem {name}, which would "
             + $"get {Map.FullName(image.Id)}: use another subsystem, or have an administrator check its hosts and run "

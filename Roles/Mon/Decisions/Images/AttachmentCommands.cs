@@ -35,8 +35,8 @@ internal sealed class AttachmentCommands(MonFacts facts)
             return WrongState($"{Map.FullName(image.Id)} is not attached to host {request.Host}")
                 .With(ErrorCode.NotAttached);
         }
-        return known is null ? Add(image, request, now)
-            : request.Machine == "" ? Repeat(image, known, request.Mode) : Bind(image, known, request, now);
+        if (known is null) { return Add(image, request, now); }
+        return request.Machine == "" ? Repeat(image, known, request.Mode) : Bind(image, known, request, now);
     }
 
     public MonVerdict Detach(ImageDetachRequest request)
@@ -66,11 +66,16 @@ internal sealed class AttachmentCommands(MonFacts facts)
     private MonVerdict Add(ImageInfo image, ImageAttachRequest request, LeaderTime now)
     {
         if (image.Unfinished is not null) { return WrongState(UnfinishedText.Of(Map, image)); }
-        (ImageAttachments others, AttachMode mode) = (image.Attachments, request.Mode);
+        ImageAttachments others = image.Attachments;
+        AttachMode mode = request.Mode;
         if (mode is AttachMode.Incoming && others.Writing.Length == 0 && !image.HasWriters) { mode = AttachMode.Write; }
-        (int count, int most) = mode is AttachMode.ReadOnly
-            ? (others.All.Length - others.Writing.Length, ClusterLimits.MaxReadingHosts)
-            : (others.Writing.Length, mode is AttachMode.Shared ? image.Writers.Most : ClusterLimits.MaxWriters);
+        int count = mode is AttachMode.ReadOnly ? others.All.Length - others.Writing.Length : others.Writing.Length;
+        int most = mode switch
+        {
+            AttachMode.ReadOnly => ClusterLimits.MaxReadingHosts,
+            AttachMode.Shared => image.Writers.Most,
+            _ => ClusterLimits.MaxWriters,
+        };
         if (mode is not AttachMode.ReadOnly && WhyNotWrite(image, request, now) is { } refusal) { return refusal; }
         if (count >= most)
         {
@@ -79,7 +84,9 @@ internal sealed class AttachmentCommands(MonFacts facts)
         }
         // The revision is raised when an old store is recovered, so no number returns.
         AttachmentRecord added = new() { Number = Math.Max(others.Newest + 1, facts.Store.Revision), Mode = mode };
-        (added.Host, added.Machine, added.ByMap) = (request.Host, request.Machine, request.Machine != "");
+        added.Host = request.Host;
+        added.Machine = request.Machine;
+        added.ByMap = request.Machine != "";
         image = image with { Attachments = others.With(added) };
         if (mode is AttachMode.Write or AttachMode.Shared && others.Writing.Length == 0)
         {
@@ -137,9 +144,16 @@ internal sealed class AttachmentCommands(MonFacts facts)
         }
         AttachmentRecord[] rivals = Array.FindAll(image.Attachments.Writing,
             one => request.Mode is AttachMode.Write || IsSole(one.Mode) != IsSole(request.Mode));
-        return AttachmentRules.WhyNotChange(Map, image, rivals) ?? (request.Mode is AttachMode.Incoming ? null
-            : WhyInUse(image, one => AttachmentRules.IsOn(one, request.Host) ? request.Machine != ""
-                : image.Owned || !image.Attachments.Writing.Any(its => AttachmentRules.IsOn(one, its.Host)), now));
+        if (AttachmentRules.WhyNotChange(Map, image, rivals) is { } attached) { return attached; }
+        // The guest still runs on the host from which it moves.
+        return request.Mode is AttachMode.Incoming ? null : WhyInUse(image, IsInTheWay, now);
+
+        bool IsInTheWay(WriterRecord writer)
+        {
+            // A map service would open the image beside the host's present writer.
+            if (AttachmentRules.IsOn(writer, request.Host)) { return request.Machine != ""; }
+            return image.Owned || !image.Attachments.Writing.Any(one => AttachmentRules.IsOn(writer, one.Host));
+        }
     }
 
     private MonVerdict? WhyInUse(ImageInfo image, Predicate<WriterRecord> isInTheWay, LeaderTime now) =>
@@ -148,10 +162,12 @@ internal sealed class AttachmentCommands(MonFacts facts)
         : WrongState($"{Map.FullName(image.Id)} is in use by {ImageUsers.NameOf(writer)}: stop it first; "
             + facts.ImageUsers.IfItIsDead(image, now.Nanos)).With(ErrorCode.InUse);
 
-    private static MonVerdict? WhyNotHost(ImageInfo image, string host) =>
-        !Names.IsValid(host) ? Invalid($"that is no name of a host: {Names.Rule}")
-        : image.Attachments.All.Count(one => HostName.MayBeSame(one.Host, host)) > 1
-            ? Invalid($"several attached hosts have the short name {host}: give the full one") : null;
+    private static MonVerdict? WhyNotHost(ImageInfo image, string host)
+    {
+        if (!Names.IsValid(host)) { return Invalid($"that is no name of a host: {Names.Rule}"); }
+        bool isAmbiguous = image.Attachments.All.Count(one => HostName.MayBeSame(one.Host, host)) > 1;
+        return isAmbiguous ? Invalid($"several attached hosts have the short name {host}: give the full one") : null;
+    }
 
     private MonVerdict OtherMode(ImageInfo image, AttachmentRecord known) => Refuse(ControlStatus.StatusExists,
         $"{Map.FullName(image.Id)} is attached to host {known.Host} in the mode "

@@ -83,7 +83,8 @@ internal sealed class CloneCommands(MonFacts facts)
     /// <returns>Null, or the refusal.</returns>
     public MonVerdict? FindAncestors(ImageCreateRequest request, out AncestorRecord[] ancestors)
     {
-        (ancestors, AncestorRecord asked) = ([], request.Parent);
+        ancestors = [];
+        AncestorRecord asked = request.Parent;
         if (!Map.TryGetImage(new ImageId(asked.Image), out ImageInfo? parent) || !parent.IsNamed
             || SnapshotOf(parent, request) is not { } snapshot)
         {

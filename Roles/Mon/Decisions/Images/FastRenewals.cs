@@ -27,16 +27,26 @@ internal sealed class FastRenewals(MonFacts facts, OwnerCommands owners)
             one.Instance = request.Instance;
             one.Version = request.Version;
             bool isReader = one.Generation == 0;
-            if (!facts.Map.TryGetImage(new ImageId(one.Image), out ImageInfo? image) || !image.IsNamed
-                || !rights.Allows(isReader ? AuthLevel.Read : AuthLevel.Write, image.Pool, image.Id)
-                || !(isReader ? TryReader(image, one, keyName, nowNanos) : TryOwner(image, one, instance, nowNanos)))
+            if (FindUsable(one, rights) is not { } image)
             {
                 result.AskSingly.Add((uint)i);
+                continue;
             }
+            bool isRenewed =
+                isReader ? TryReader(image, one, keyName, nowNanos) : TryOwner(image, one, instance, nowNanos);
+            if (!isRenewed) { result.AskSingly.Add((uint)i); }
             else if (!isReader) { owner ??= image.OwnerDescription; }
         }
         if (owner is not null) { facts.Servers.Saw(instance, keyName, "client", owner, request.Version, nowNanos); }
         return MonVerdict.Answer(new ControlReply { ImagesRenewResult = result });
+    }
+
+    /// <returns>Null if the image is gone, or the caller lacks the right that a single renewal needs.</returns>
+    private ImageInfo? FindUsable(ImageRenewRequest renewal, Rights rights)
+    {
+        if (!facts.Map.TryGetImage(new ImageId(renewal.Image), out ImageInfo? image) || !image.IsNamed) { return null; }
+        AuthLevel level = renewal.Generation == 0 ? AuthLevel.Read : AuthLevel.Write;
+        return rights.Allows(level, image.Pool, image.Id) ? image : null;
     }
 
     private bool TryOwner(ImageInfo image, ImageRenewRequest renewal, Guid instance, long nowNanos)

@@ -21,10 +21,13 @@ internal static class ImageBans
             return $"a client is kept away for at most {ClusterLimits.MaxBanMillis / 86_400_000} days";
         }
         bool hasClient = UuidBytes.TryRead(ban.Instance, out Guid instance) && instance != Guid.Empty;
-        return !RequestChecks.IsText(ban.Host) || ban.Host.Length > 0 == hasClient
-                ? "either a host or a client is kept away"
-            : With(image, ban, wallMillis).Writers.EarlierBans.Length >= ClusterLimits.MaxBans
-                ? $"at most {ClusterLimits.MaxBans} hosts and clients are kept away: --for 0 lets them in" : null;
+        bool hasHost = ban.Host.Length > 0;
+        if (!RequestChecks.IsText(ban.Host) || hasHost == hasClient)
+        {
+            return "either a host or a client is kept away";
+        }
+        return With(image, ban, wallMillis).Writers.EarlierBans.Length >= ClusterLimits.MaxBans
+            ? $"at most {ClusterLimits.MaxBans} hosts and clients are kept away: --for 0 lets them in" : null;
     }
 
     /// <summary>Adds a ban. One without a time lifts the ban of its host, or all if it names none.</summary>

@@ -103,7 +103,8 @@ internal sealed class ImageCommands(MonFacts facts, ImagesToFree toFree, FreshId
     /// <returns>Null, or the refusal.</returns>
     private MonVerdict? ChooseBand(ImageCreateRequest request, PoolInfo pool, out Band band)
     {
-        (uint spread, int least) = (request.Spread, facts.Options.MinStrands);
+        uint spread = request.Spread;
+        int least = facts.Options.MinStrands;
         band = Band.Wide;
         if (spread != 0 && (!uint.IsPow2(spread) || spread < least || spread > Band.Wide.Strands))
         {

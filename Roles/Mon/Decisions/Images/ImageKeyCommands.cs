@@ -125,7 +125,8 @@ internal sealed class ImageKeyCommands(MonFacts facts)
     private static void Add(ImageKeyRecord record, ImageKeySlot slot, uint number, long wallMillis)
     {
         ImageKeySlot added = slot.Clone();
-        (added.Number, added.CreatedMs) = (number, wallMillis);
+        added.Number = number;
+        added.CreatedMs = wallMillis;
         record.Slots.Add(added);
     }
 
@@ -145,10 +146,15 @@ internal sealed class ImageKeyCommands(MonFacts facts)
         return -1;
     }
 
-    public static string? WhyNot(ImageKeySlot slot) =>
-        slot.Kind is ImageKeyKind.ImageKeyNone ? "a key slot needs a kind"
-        : !RequestChecks.IsText(slot.Note)
-            ? $"the note of a key must be printable, at most {ClusterLimits.MaxTextChars} characters"
-        : slot.Salt.Length > MaxSaltBytes || slot.Wrapped.Length is 0 or > ClusterLimits.MaxWrappedKeyBytes
-            ? $"a wrapped key has 1 to {ClusterLimits.MaxWrappedKeyBytes} bytes" : null;
+    public static string? WhyNot(ImageKeySlot slot)
+    {
+        if (slot.Kind is ImageKeyKind.ImageKeyNone) { return "a key slot needs a kind"; }
+        if (!RequestChecks.IsText(slot.Note))
+        {
+            return $"the note of a key must be printable, at most {ClusterLimits.MaxTextChars} characters";
+        }
+        bool fits =
+            slot.Salt.Length <= MaxSaltBytes && slot.Wrapped.Length is > 0 and <= ClusterLimits.MaxWrappedKeyBytes;
+        return fits ? null : $"a wrapped key has 1 to {ClusterLimits.MaxWrappedKeyBytes} bytes";
+    }
 }

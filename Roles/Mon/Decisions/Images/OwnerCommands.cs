@@ -44,8 +44,8 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         if (!UuidBytes.TryRead(request.FromInstance, out Guid from)) { return Invalid("from_instance is not a uuid"); }
         if (from != Guid.Empty && !(image!.Owned && image.OwnerInstance == from))
         {
-            return Refuse(ControlStatus.StatusWrongState,
-                $"image {image.Name} is {(image.Owned ? $"owned by {ImageUsers.OwnerOf(image)}, instance {image.OwnerInstance}" : "owned by no client")}, not by {from}");
+            string owner = image.Owned ? $"{ImageUsers.OwnerOf(image)}, instance {image.OwnerInstance}" : "no client";
+            return WrongState($"image {image.Name} is owned by {owner}, not by {from}");
         }
         if (AttachmentRules.WhyNotAcquire(Map, image, request) is { } attached) { return attached; }
         (image, request) = AttachmentRules.Admit(image, request);
@@ -111,8 +111,9 @@ internal sealed class OwnerCommands(MonFacts facts, FreshIds ids, WriterCommands
         // Another client now owns the image: the caller has what it wanted, and its generation is void anyway.
         if (!IsOwner(image!, request.Instance, request.Generation)) { return Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
-        image = !image!.Owned ? WriterCommands.Leave(image, request)
-            : image with { Owned = false, ClosedGeneration = request.AllClosed ? request.Generation : 0 };
+        ulong closed = request.AllClosed ? request.Generation : 0;
+        image = image!.Owned ? image with { Owned = false, ClosedGeneration = closed }
+            : WriterCommands.Leave(image, request);
         changes.Put(image);
         facts.ImageUsers.ForgetEnded(image);
         return Do(changes);

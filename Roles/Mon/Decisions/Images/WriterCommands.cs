@@ -64,10 +64,7 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
     /// <param name="image">With the request's ban, and without a living owner.</param>
     public MonVerdict Join(ImageInfo image, ImageAcquireRequest request, string client, LeaderTime now)
     {
-        WriterRecord[] staying = Array.FindAll(image.Writers.Open, one => !request.Ends.Contains(one.Generation)
-            && (facts.ImageUsers.IsAlive(image, one.Generation, now.Nanos)
-                || image.Attachments.Find(one.Host) is { Mode: AttachMode.Shared, Machine.Length: > 0 })
-            && (request.Ban is not { ForMs: > 0 } || ImageBans.Find(image, one, now.WallMillis) is null));
+        WriterRecord[] staying = Array.FindAll(image.Writers.Open, one => Stays(image, one, request, now));
         if (staying.Length >= (request.Ban is null ? image.Writers.Most : DataLimits.MaxFellows))
         {
             return WrongState($"image {image.Name} has {staying.Length} writers, and allows {image.Writers.Most}: "
@@ -83,7 +80,9 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         bool leavesStrays = image.HasWriters ? image.Owned || staying.Length < image.Writers.Open.Length
             : image.ClosedGeneration != image.OwnerGeneration;
         WriterRecord writer = Of(request);
-        (writer.Generation, writer.Client, writer.AcquiredMs) = (ids.NextGeneration(image), client, now.WallMillis);
+        writer.Generation = ids.NextGeneration(image);
+        writer.Client = client;
+        writer.AcquiredMs = now.WallMillis;
         ImageWriters writers = (leavesStrays ? image.EndWriters() : image).Writers with { Open = [.. staying, writer] };
         image = image with { Owned = false, OwnerGeneration = writer.Generation, Writers = writers };
         MonChanges changes = new(facts.Store);
@@ -102,6 +101,18 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         });
     }
 
+    private bool Stays(ImageInfo image, WriterRecord writer, ImageAcquireRequest request, LeaderTime now)
+    {
+        if (request.Ends.Contains(writer.Generation)) { return false; }
+        if (request.Ban is { ForMs: > 0 } && ImageBans.Find(image, writer, now.WallMillis) is not null)
+        {
+            return false;
+        }
+        // A host that has mapped the image keeps it until it is detached, even while it is silent.
+        bool isMapped = image.Attachments.Find(writer.Host) is { Mode: AttachMode.Shared, Machine.Length: > 0 };
+        return isMapped || facts.ImageUsers.IsAlive(image, writer.Generation, now.Nanos);
+    }
+
     /// <summary>Returns the image without a writer that has given it back. One that has reached all PGs has also ended
     /// the strays before it.</summary>
     public static ImageInfo Leave(ImageInfo image, ImageReleaseRequest request)
@@ -112,8 +123,9 @@ internal sealed class WriterCommands(MonFacts facts, FreshIds ids)
         {
             return image.EndWriters(staying) with { ClosedGeneration = 0 };
         }
-        ulong strays = !request.AllClosed ? image.OwnerGeneration
-            : request.Generation > image.Writers.StraysUpTo ? 0 : image.Writers.StraysUpTo;
+        ulong strays = image.Writers.StraysUpTo;
+        if (!request.AllClosed) { strays = image.OwnerGeneration; }
+        else if (request.Generation > strays) { strays = 0; }
         return image with
         {
             Writers = image.Writers with { Open = staying, StraysUpTo = strays },

@@ -70,7 +70,8 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         {
             record = new AuthRecord { Name = request.Name, CreatedMs = wallMillis };
         }
-        (record.May, record.EndsMs) = (record.May | (ulong)AuthRight.Admin, 0);
+        record.May |= (ulong)AuthRight.Admin;
+        record.EndsMs = 0;
         record.Keys.Clear();
         record.Keys.Add(new AuthKey { PublicKey = request.PublicKey, CreatedMs = wallMillis });
         MonChanges changes = new(facts.Store);
@@ -152,11 +153,17 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
     }
 
     /// <returns>Null unless a key may change both a tenant's pool and another; then the refusal.</returns>
-    public static MonVerdict? WhyTooWide(ClusterMap map, ClientInfo key, PoolId tenant) =>
-        !TenantPart.ServesAll(key) && key.Grants.Any(one => one.Changes && one.Pool == tenant)
-        && key.Grants.Any(one => one.Changes && one.Pool != tenant && map.TryGetPool(one.Pool!.Value, out _))
-            ? WrongState($"{key.Name} could change a tenant's pool and another one: outside its own pool, a tenant's "
-                + "key may only have --read") : null;
+    public static MonVerdict? WhyTooWide(ClusterMap map, ClientInfo key, PoolId tenant)
+    {
+        if (TenantPart.ServesAll(key)) { return null; }
+        bool changesTenant = key.Grants.Any(one => one.Changes && one.Pool == tenant);
+        // A right to a pool that was removed allows nothing.
+        bool changesOther =
+            key.Grants.Any(one => one.Changes && one.Pool != tenant && map.TryGetPool(one.Pool!.Value, out _));
+        if (!changesTenant || !changesOther) { return null; }
+        return WrongState($"{key.Name} could change a tenant's pool and another one: outside its own pool, a tenant's "
+            + "key may only have --read");
+    }
 
     /// <summary>Lists the clients. One that is no administrator sees itself.</summary>
     public MonVerdict List(AuthListRequest request, Rights rights, long nowNanos)
@@ -241,7 +248,11 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
             _ = PublicKey.TryRead(key.PublicKey.Span, out PublicKey known);
             if (!facts.PeersSeen.TryGet(known, out long seen, out string address)) { continue; }
             long ago = System.Math.Max(0, nowNanos - seen) / Units.NanosPerMilli;
-            if (row.SeenMsAgo < 0 || ago < row.SeenMsAgo) { (row.SeenMsAgo, row.SeenAt) = (ago, address); }
+            if (row.SeenMsAgo < 0 || ago < row.SeenMsAgo)
+            {
+                row.SeenMsAgo = ago;
+                row.SeenAt = address;
+            }
         }
         foreach (AccessGrant grant in client.Grants)
         {
@@ -312,9 +323,11 @@ internal sealed class AuthCommands(MonFacts facts, OwnerFences fences)
         return null;
     }
 
-    internal static string? WhyNotName(string name) => !Names.IsValid(name)
-        ? $"'{name}' is not a name of a client: {Names.Rule}"
-        : NodeKeys.TryParseName(name, out _, out _) ? $"'{name}' is a name of a node" : null;
+    internal static string? WhyNotName(string name)
+    {
+        if (!Names.IsValid(name)) { return $"'{name}' is not a name of a client: {Names.Rule}"; }
+        return NodeKeys.TryParseName(name, out _, out _) ? $"'{name}' is a name of a node" : null;
+    }
 
     private bool TryRead(string name, out AuthRecord record) => facts.Store.TryGetClient(name, out record);
 

@@ -33,7 +33,9 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         _ = PublicKey.TryRead(request.PublicKey.Span, out PublicKey key);
         AuthRecord token = RecordOf($"token.{key}", request.PublicKey, wallMillis);
         if (auth.WhyNotNew(token.Name, request.PublicKey) is { } refusal) { return refusal; }
-        (token.May, token.Replaces, token.NoMonitor) = ((ulong)AuthRight.Join, request.Replaces, request.NoMonitor);
+        token.May = (ulong)AuthRight.Join;
+        token.Replaces = request.Replaces;
+        token.NoMonitor = request.NoMonitor;
         token.EndsMs = wallMillis + HostClients.TokenMillis;
         MonChanges changes = new(facts.Store);
         changes.Put(token);
@@ -71,7 +73,9 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         _ = Map.Clients.TryGet(name, out ClientInfo? old);
         if (token is not null && WhyNotToken(token, request.Host, wallMillis) is { } refused) { return refused; }
         bool replaces = token is { Replaces.Length: > 0 };
-        if (!isMember && !replaces && (old is not null || (!isAdmin && IsTaken(request.Host))))
+        // An administrator may make the key for a host whose OSDs were set up by hand.
+        bool isNameTaken = old is not null || (!isAdmin && IsTaken(request.Host));
+        if (!isMember && !replaces && isNameTaken)
         {
             return Refuse(ControlStatus.StatusExists, $"the cluster has a host {request.Host} already: give this "
                 + "machine a name of its own, or --host NAME. If it is that host, installed anew, join with the token "
@@ -110,12 +114,12 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
         return Do(changes, new ControlReply { HostJoinResult = result });
     }
 
-    private static MonVerdict? WhyNotToken(ClientInfo token, string host, long wallMillis) =>
-        wallMillis >= token.EndsMillis
-            ? Refuse(ControlStatus.StatusPermission, "the token is older than an hour")
-        : token.Replaces.Length > 0 && token.Replaces != host
-            ? Refuse(ControlStatus.StatusWrongState, $"the token is for the host {token.Replaces}, not for {host}")
-        : null;
+    private static MonVerdict? WhyNotToken(ClientInfo token, string host, long wallMillis)
+    {
+        if (wallMillis >= token.EndsMillis) { return Forbid("the token is older than an hour"); }
+        bool isForOther = token.Replaces.Length > 0 && token.Replaces != host;
+        return isForOther ? WrongState($"the token is for the host {token.Replaces}, not for {host}") : null;
+    }
 
     /// <param name="monAddress">The address of the request as records have it.</param>
     private static string? WhyNot(HostJoinRequest request, out string monAddress)
@@ -130,10 +134,11 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
             }
             monAddress = address.ToString();
         }
-        bool isSound = request.Settings is { } settings && Subnet.TryParse(settings.Network, out _)
-            && (settings.ClusterNetwork.Length == 0 || Subnet.TryParse(settings.ClusterNetwork, out _))
-            && IsMetricsToken(settings.MetricsToken) && settings.CalculateSize() <= MaxSettingsBytes;
-        return isSound ? null : "the settings of a host are its networks and a token for the metrics";
+        const string Wrong = "the settings of a host are its networks and a token for the metrics";
+        if (request.Settings is not { } settings || settings.CalculateSize() > MaxSettingsBytes) { return Wrong; }
+        bool hasNetworks = Subnet.TryParse(settings.Network, out _)
+            && (settings.ClusterNetwork.Length == 0 || Subnet.TryParse(settings.ClusterNetwork, out _));
+        return hasNetworks && IsMetricsToken(settings.MetricsToken) ? null : Wrong;
     }
 
     private static bool IsMetricsToken(string token) =>
@@ -152,11 +157,9 @@ internal sealed class HostCommands(MonFacts facts, AuthCommands auth)
             && cluster.FindMon(mon => mon.Store == uuid) is not null;
         bool isListed = cluster.FindMon(mon => mon.Address.ToString() == host.MonAddress) is not null;
         if (!isListed && MayRunMonitor(host.Name, wanted, isAdmin)) { host.MonAddress = wanted; }
-        if (hasStore || isAdmin || host.MonAddress.Length == 0
-            || !(HostClients.LacksMonitors(cluster) || (isListed && replaces)))
-        {
-            return false;
-        }
+        bool isWanted = HostClients.LacksMonitors(cluster) || (isListed && replaces);
+        // An administrator needs no such right to add the monitor.
+        if (hasStore || isAdmin || host.MonAddress.Length == 0 || !isWanted) { return false; }
         uint next = 1;
         foreach (MonInfo mon in cluster.Mons) { next = Math.Max(next, mon.Id.Value + 1); }
         host.NewMon = (uint)changes.Take(StoreKeys.NextMon, next, count: 0);

@@ -147,9 +147,8 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
                 || PgMembership.Contains(pg.Reported?.Outgoing ?? [], member),
             GivenUp = facts.IsGivenUp(pg, member),
         };
-        bool hasDiverged = pg.Undecided(Map).Contains(member);
-        described.Aside = hasDiverged ? PgAside.Diverged
-            : facts.OldStatOf(pg, member) is { Aside: PgAside.Restored } ? PgAside.Restored : PgAside.None;
+        if (pg.Undecided(Map).Contains(member)) { described.Aside = PgAside.Diverged; }
+        else if (facts.OldStatOf(pg, member) is { Aside: PgAside.Restored }) { described.Aside = PgAside.Restored; }
         if (described.GivenUp || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return described; }
         PgStat? stat = facts.OldStatOf(pg, member);
         described.Up = osd.Up;
@@ -210,7 +209,8 @@ internal sealed class LostMajority(MonFacts facts, LeaderlessPgs leaderless, PgM
         {
             hasWhole |= member.Whole;
             if (!member.HasReplica) { continue; }
-            (hasReplica, last) = (true, member.Osd);
+            hasReplica = true;
+            last = member.Osd;
         }
         if (!hasReplica || hasWhole) { return ""; }
         result.Damaged = takesDamaged;

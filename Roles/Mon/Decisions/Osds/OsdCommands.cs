@@ -183,10 +183,12 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
                 $"no peer can connect to {publicAddress} or {clusterAddress}: an OSD needs the address that others "
                     + $"reach it by");
         }
-        if (!IsText(request.Host) || !IsText(request.Rack) || !IsText(request.Machine)
-            || (request.Disk is { } disk && !(IsText(disk.Path) && IsText(disk.Model) && IsText(disk.Serial)))
-            || (request.DeviceClass.Length > 0 && !Names.IsValid(request.DeviceClass))
-            || request.SizeBytes is < 0 or > ClusterLimits.MaxDeviceBytes)
+        bool isPlaceValid = IsText(request.Host) && IsText(request.Rack) && IsText(request.Machine);
+        bool isDiskValid =
+            request.Disk is not { } disk || (IsText(disk.Path) && IsText(disk.Model) && IsText(disk.Serial));
+        bool isClassValid = request.DeviceClass.Length == 0 || Names.IsValid(request.DeviceClass);
+        bool isSizeValid = request.SizeBytes is >= 0 and <= ClusterLimits.MaxDeviceBytes;
+        if (!isPlaceValid || !isDiskValid || !isClassValid || !isSizeValid)
         {
             return Invalid("host, rack, disk or size is not valid");
         }
@@ -239,20 +241,22 @@ internal sealed class OsdCommands(MonFacts facts, PeerVotes votes)
 
     /// <summary>Takes the host that an OSD names, and notes the former one: a stolen OSD must not escape 'host rm'.
     /// With a full list the host stays, since a thief could push the true one out.</summary>
-    private static OsdInfo OnHost(OsdInfo osd, string host) =>
-        host.Length == 0 || host == osd.Host ? osd
-        : osd.WasOn(osd.Host) ? osd with { Host = host }
-        : osd.FormerHosts.AsSpan().Count('\n') >= MaxFormerHosts ? osd
-        : osd with { Host = host, FormerHosts = $"{osd.FormerHosts}{osd.Host}\n" };
+    private static OsdInfo OnHost(OsdInfo osd, string host)
+    {
+        if (host.Length == 0 || host == osd.Host) { return osd; }
+        if (osd.WasOn(osd.Host)) { return osd with { Host = host }; }
+        if (osd.FormerHosts.AsSpan().Count('\n') >= MaxFormerHosts) { return osd; }
+        return osd with { Host = host, FormerHosts = $"{osd.FormerHosts}{osd.Host}\n" };
+    }
 
     /// <summary>Notes the machine on which an OSD has booted. Only then is it known which machine its host and rack
     /// were meant for.</summary>
-    private static OsdInfo RunningOn(OsdInfo osd, OsdBootRequest request) =>
-        request.Machine.Length == 0 ? osd : osd with
-        {
-            RunsOn = request.Machine,
-            PlacedOn = osd.PlacedOn.Length == 0 || request.Host.Length > 0 ? request.Machine : osd.PlacedOn,
-        };
+    private static OsdInfo RunningOn(OsdInfo osd, OsdBootRequest request)
+    {
+        if (request.Machine.Length == 0) { return osd; }
+        bool isPlacedNow = osd.PlacedOn.Length == 0 || request.Host.Length > 0;
+        return osd with { RunsOn = request.Machine, PlacedOn = isPlacedNow ? request.Machine : osd.PlacedOn };
+    }
 
     /// <summary>Takes in statistics; changes nothing durable itself (see <see cref="MonUpkeep.Tick"/>).</summary>
     public MonVerdict Heartbeat(OsdHeartbeatRequest request, long nowNanos)

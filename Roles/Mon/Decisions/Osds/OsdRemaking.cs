@@ -33,7 +33,10 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
         {
             return Invalid("the successor of an OSD needs a new uuid");
         }
-        (successor.Host, successor.Rack, successor.Machine, successor.CheckOnly) = (old.Host, old.Rack, "", true);
+        successor.Host = old.Host;
+        successor.Rack = old.Rack;
+        successor.Machine = "";
+        successor.CheckOnly = true;
         if (osds.New(successor, nowNanos) is { Reply.Status: not ControlStatus.StatusOk } refusal) { return refusal; }
         OsdRemakeResult result = new();
         if (await JudgeAsync(old, request, result, nowNanos) is { } never) { return WrongState(never); }
@@ -56,7 +59,8 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
     private async ReactorTask<string?> JudgeAsync(OsdInfo old, OsdRemakeRequest request, OsdRemakeResult result,
         long nowNanos)
     {
-        (bool mayDestroy, Int128 lostBytes) = (request.AllowLessSafety, 0);
+        bool mayDestroy = request.AllowLessSafety;
+        Int128 lostBytes = 0;
         string name = $"osd.{old.Id.Value}";
         string? stuck = null, risk = null;
         StopCheck check = new(facts, [], [], nowNanos);
@@ -84,7 +88,9 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
         RoomForecast forecast = new(facts);
         if (!forecast.IsPossible)
         {
-            (result.Moving, result.Destroyed, result.Wait) = (0, 0, "some OSDs have not reported their room yet");
+            result.Moving = 0;
+            result.Destroyed = 0;
+            result.Wait = "some OSDs have not reported their room yet";
             return null;
         }
         if (stuck is null && await forecast.FindCrampedAsync(osd => osd.Id == old.Id, mayWait: true) is { } cramped)
@@ -97,7 +103,12 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
             stuck += ". Add OSDs first, or destroy these copies with --allow-less-safety";
             if (old.In) { return stuck; } // else the data may have moved for hours, and the obstacle may pass
         }
-        if (stuck is null || !mayDestroy) { (result.Moving, result.Destroyed) = (result.Moving + result.Destroyed, 0); }
+        // Copies are destroyed only if they cannot move, and the operator allows it.
+        if (stuck is null || !mayDestroy)
+        {
+            result.Moving += result.Destroyed;
+            result.Destroyed = 0;
+        }
         if (result.Destroyed > 0 && RoomOf(request.Successor, old) is var room && lostBytes > room)
         {
             return $"{name} has {lostBytes / Units.MiB} MiB of copies, and the new OSD would take only "
@@ -107,8 +118,8 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
         {
             return "no data move until 'fastblock cluster unset norebalance'";
         }
-        result.Wait = result.Moving == 0 ? risk ?? ""
-            : $"{result.Moving} PGs have to move{(stuck is null ? "" : $"; {stuck}")}";
+        string obstacle = stuck is null ? "" : $"; {stuck}";
+        result.Wait = result.Moving == 0 ? risk ?? "" : $"{result.Moving} PGs have to move{obstacle}";
         return null;
     }
 

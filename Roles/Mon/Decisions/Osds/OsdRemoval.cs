@@ -160,9 +160,9 @@ internal sealed class OsdRemoval(MonFacts facts, LeaderlessPgs leaderless, PgMak
     private bool HasVotes(PgInfo pg)
     {
         IReadOnlyList<PgMember> outgoing = pg.Reported?.Outgoing ?? [];
-        return IsMajority(pg, pg.Voters, Votes)
-            && (outgoing.Count == 0 || IsMajority(pg, outgoing, Votes))
-            && (pg.IsSettled || facts.LeaderStat(pg) is not null || IsMajority(pg, pg.Members, Votes));
+        bool mayTargetCount = !pg.IsSettled && facts.LeaderStat(pg) is null;
+        if (mayTargetCount && !IsMajority(pg, pg.Members, Votes)) { return false; }
+        return IsMajority(pg, pg.Voters, Votes) && (outgoing.Count == 0 || IsMajority(pg, outgoing, Votes));
 
         bool Votes(PgMember member) =>
             facts.IsUp(member) && facts.StatOf(pg, member) is { Durable: true, Role: not PgRole.Lost };

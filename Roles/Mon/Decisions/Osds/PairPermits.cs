@@ -15,7 +15,8 @@ namespace Fastblock.Roles.Mon.Decisions.Osds;
 /// <summary>Decides which of two replicas may go on alone (docs/design/pairs.md).</summary>
 internal sealed class PairPermits(MonFacts facts)
 {
-    /// <summary>Election times in which a host has asked for all PGs that one failure has stopped.</summary>
+    /// <summary>The host that asks first is preferred for this many election timeouts. So it gets the permits for all
+    /// PGs that one failure has stopped.</summary>
     private const int FavourTimeouts = 4;
 
     /// <summary>The failure domain that has asked first. If a cut link gave each side half of the PGs, no image would
@@ -35,16 +36,19 @@ internal sealed class PairPermits(MonFacts facts)
             return WrongState($"osd.{request.Osd} is not up, or its device may be an old copy");
         }
         if (PermitRules.AreInDoubt(facts.Store)) { return WrongState("the monitors may have forgotten a permit"); }
-        (MonChanges changes, PairPermitResult result) = (new(facts.Store), new());
+        MonChanges changes = new(facts.Store);
+        PairPermitResult result = new();
         foreach (PairPermit wanted in request.Wanted)
         {
-            if (!Map.TryGetPg(new PgId(wanted.Pg), out PgInfo? pg) || pg.Incarnation != wanted.Incarnation
-                || !Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) || !pool.AllowsPermits
-                || changes.Has(MapKeys.Pg(pg.Id)) || MustYield(pg, osd, pool.FailureDomain, nowNanos)
-                || PermitRules.Grant(pg, new PgMember(osd.Id, osd.Device), wanted, wallMillis) is not { } permit)
+            if (!Map.TryGetPg(new PgId(wanted.Pg), out PgInfo? pg) || pg.Incarnation != wanted.Incarnation)
             {
                 continue;
             }
+            if (!Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) || !pool.AllowsPermits) { continue; }
+            bool isGrantedAlready = changes.Has(MapKeys.Pg(pg.Id));
+            if (isGrantedAlready || MustYield(pg, osd, pool.FailureDomain, nowNanos)) { continue; }
+            PgMember asker = new(osd.Id, osd.Device);
+            if (PermitRules.Grant(pg, asker, wanted, wallMillis) is not { } permit) { continue; }
             if (permit != pg.Permit && pg.Keeper != osd.Id && FindLeaving(pg, osd.Id) is { } leaving)
             {
                 permit = permit with { Left = leaving };
@@ -84,8 +88,11 @@ internal sealed class PairPermits(MonFacts facts)
         return (known.Line, known.Run) != (own.Line, own.Run) || known.Batch > own.Batch;
     }
 
-    private bool MustYield(PgInfo pg, OsdInfo asker, FailureDomain domain, long nowNanos) =>
-        nowNanos < _favoured.UntilNanos && pg.Keeper is null && pg.Voters.Any(voter => voter.Osd != asker.Id
-            && Map.TryGetOsd(voter.Osd, out OsdInfo? other) && other.Up
+    /// <summary>True if the PG's other voter runs in the favoured failure domain, and may still ask.</summary>
+    private bool MustYield(PgInfo pg, OsdInfo asker, FailureDomain domain, long nowNanos)
+    {
+        if (nowNanos >= _favoured.UntilNanos || pg.Keeper is not null) { return false; }
+        return pg.Voters.Any(voter => voter.Osd != asker.Id && Map.TryGetOsd(voter.Osd, out OsdInfo? other) && other.Up
             && PlannerInput.DomainOf(other, domain) == PlannerInput.DomainOf(_favoured.Osd!, domain));
+    }
 }

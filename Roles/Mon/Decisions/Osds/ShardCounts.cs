@@ -17,7 +17,8 @@ internal static class ShardCounts
     public static MonVerdict SetDefault(MonFacts facts, DefaultShardsRequest request)
     {
         if (WhyInvalid(request.Shards) is { } refusal) { return refusal; }
-        (ClusterInfo cluster, int shards) = (facts.Map.Cluster!, (int)request.Shards);
+        ClusterInfo cluster = facts.Map.Cluster!;
+        int shards = (int)request.Shards;
         if (shards == cluster.Shards) { return MonVerdict.Answer(new ControlReply()); }
         MonChanges changes = new(facts.Store);
         Admit(facts.Map, changes, shards);

@@ -113,14 +113,22 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         return longest is null ? null : facts.Locks.Describe(longest, now);
     }
 
-    private static string? LessSafety(PoolInfo old, PoolInfo now) =>
-        now.Replicas < old.Replicas ? $"pool {old.Name} would lose {old.Replicas - now.Replicas} of its replicas"
-        : now.Replicas > 1 && Width(now.FailureDomain) < Width(old.FailureDomain)
-            ? $"all replicas of a PG could lie in one {(old.FailureDomain is FailureDomain.Rack ? "rack" : "host")}"
-        : null;
+    private static string? LessSafety(PoolInfo old, PoolInfo now)
+    {
+        if (now.Replicas < old.Replicas)
+        {
+            return $"pool {old.Name} would lose {old.Replicas - now.Replicas} of its replicas";
+        }
+        if (now.Replicas <= 1 || Width(now.FailureDomain) >= Width(old.FailureDomain)) { return null; }
+        return $"all replicas of a PG could lie in one {(old.FailureDomain is FailureDomain.Rack ? "rack" : "host")}";
+    }
 
-    private static int Width(FailureDomain domain) =>
-        domain is FailureDomain.Rack ? 2 : domain is FailureDomain.Host ? 1 : 0;
+    private static int Width(FailureDomain domain) => domain switch
+    {
+        FailureDomain.Rack => 2,
+        FailureDomain.Host => 1,
+        _ => 0,
+    };
 
     /// <summary>Lists what must happen before the plan is carried out in full.</summary>
     private async ReactorTask<List<string>> ListWaitsAsync(PoolInfo pool, PoolPlan plan)
@@ -164,7 +172,8 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
                 if (!pg.IsTarget(member)) { newcomers.Add((pg, member)); }
             }
         }
-        (long bytes, OsdId? cramped) = (0, null);
+        long bytes = 0;
+        OsdId? cramped = null;
         foreach ((PgInfo pg, PgMember member) in newcomers)
         {
             if (facts.Steps.IsDue(room.TakeWork())) { await facts.Steps.RestAsync(); }

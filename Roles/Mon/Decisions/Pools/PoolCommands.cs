@@ -165,9 +165,9 @@ internal sealed class PoolCommands(MonFacts facts, PgMaker pgMaker, FreshIds ids
                 $"there is no OSD of class {pool.DeviceClass}: 'fastblock osd ls' shows the classes");
         }
         int domains = PlannerInput.CountDomains(PlannerInput.PlaceableOsds(facts.Map, pool));
-        return domains >= pool.Replicas ? null : Refuse(ControlStatus.StatusWrongState,
-            (pool.DeviceClass.Length > 0 ? $"of class {pool.DeviceClass} ('fastblock osd ls'), " : "")
-                + TooFewDomains(pool.Replicas, domains, pool.FailureDomain));
+        if (domains >= pool.Replicas) { return null; }
+        string ofClass = pool.DeviceClass.Length > 0 ? $"of class {pool.DeviceClass} ('fastblock osd ls'), " : "";
+        return WrongState(ofClass + TooFewDomains(pool.Replicas, domains, pool.FailureDomain));
     }
 
     /// <returns>Null if a pool may get two replicas, otherwise the refusal.</returns>

@@ -32,7 +32,8 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
     {
         if (!Map.TryGetPool(new PoolId(request.Pool), out PoolInfo? pool)) { return Answer(Result(isGone: true)); }
         List<ImageInfo> images = [];
-        string? locked = null, obstacle = subsystems.Owners.FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool);
+        string? locked = null;
+        string? obstacle = subsystems.Owners.FindMixed(pool) ?? GroupCommands.FindMixed(Map, pool);
         foreach (ImageInfo image in Map.Images)
         {
             bool isOwn = image.Pool == pool.Id && image.State is ImageState.Ready;
@@ -64,12 +65,17 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
             : Step(await pools.RemoveAsync(new PoolRemoveRequest { Name = pool.Name }), isGone: true);
     }
 
-    private string? WhyNeededBy(ImageInfo image, PoolInfo pool) =>
-        image.Pool != pool.Id && Array.Exists(image.Ancestors, one => one.Pool == pool.Id.Value)
-            ? $"the clone {Map.FullName(image.Id)} inherits from pool {pool.Name}: "
-                + (image.Trash is not null ? "remove it from the trash"
-                    : image.IsRetired ? "it was removed, and stays for its own clones"
-                    : "remove it, or flatten it and remove its older snapshots") : null;
+    private string? WhyNeededBy(ImageInfo image, PoolInfo pool)
+    {
+        if (image.Pool == pool.Id || !Array.Exists(image.Ancestors, one => one.Pool == pool.Id.Value)) { return null; }
+        string advice = image switch
+        {
+            { Trash: not null } => "remove it from the trash",
+            { IsRetired: true } => "it was removed, and stays for its own clones",
+            _ => "remove it, or flatten it and remove its older snapshots",
+        };
+        return $"the clone {Map.FullName(image.Id)} inherits from pool {pool.Name}: {advice}";
+    }
 
     private IEnumerable<ClientInfo> KeysOf(PoolInfo pool) =>
         Map.Clients.All.Where(key => key.Grants.Any(grant => grant.Pool == pool.Id));
@@ -85,11 +91,16 @@ internal sealed class PoolEmptying(MonFacts facts, PoolCommands pools, Subsystem
         }
     }
 
-    private bool GoesWith(PoolInfo pool, ClientInfo key) => !TenantPart.ServesAll(key)
-        && (key.Grants.All(grant => grant.Pool == pool.Id)
-            || (TenantPart.OfKey(Map, key).Pool == pool.Id && (key.Grants.Any(grant => grant.Changes)
-                || key.Grants.All(grant =>
-                    grant.Pool is { } id && (id == pool.Id || !TenantPart.OfPool(Map, id).IsTenant)))));
+    private bool GoesWith(PoolInfo pool, ClientInfo key)
+    {
+        if (TenantPart.ServesAll(key)) { return false; }
+        if (key.Grants.All(grant => grant.Pool == pool.Id)) { return true; }
+        if (TenantPart.OfKey(Map, key).Pool != pool.Id) { return false; }
+        // A key that only reads counts for its first tenant, but may serve others, too.
+        bool readsNoOtherTenant =
+            key.Grants.All(grant => grant.Pool is { } id && (id == pool.Id || !TenantPart.OfPool(Map, id).IsTenant));
+        return key.Grants.Any(grant => grant.Changes) || readsNoOtherTenant;
+    }
 
     /// <summary>Frees the newest images, so that clones go before their parents.</summary>
     private MonVerdict Free(MonChanges changes, List<ImageInfo> images, LeaderTime now)

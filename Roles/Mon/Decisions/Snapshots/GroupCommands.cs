@@ -51,9 +51,9 @@ internal sealed class GroupCommands(MonFacts facts)
         int bytes = 0;
         foreach (ImageGroupRecord group in Groups)
         {
-            bool isMeant = group.Id > request.After && (request.Pool.Length == 0 || group.Pool == pool?.Id.Value)
-                && (request.Name.Length == 0 || group.Name == request.Name);
-            if (!isMeant || !IsSeen(group, view)) { continue; }
+            bool isInPool = request.Pool.Length == 0 || group.Pool == pool?.Id.Value;
+            bool hasName = request.Name.Length == 0 || group.Name == request.Name;
+            if (group.Id <= request.After || !isInPool || !hasName || !IsSeen(group, view)) { continue; }
             page.More = bytes >= MonLimits.PushBytes;
             if (page.More) { break; }
             page.Groups.Add(group);

@@ -54,14 +54,22 @@ internal sealed class ImageSearch(MonFacts facts, SnapshotCommands snapshots, Fi
     }
 
     /// <summary>Hidden things are refused: an empty answer would say that they are gone.</summary>
-    private MonVerdict? WhyNot(PoolInfo? pool, ImageInfo? only) =>
-        request.Labels.Count + request.Keys.Count > LabelRules.MaxLabels
-            ? Invalid($"a search has at most {LabelRules.MaxLabels} labels")
-        : (request.Pool.Length > 0 && !view.Sees(pool?.Id ?? new PoolId(0)))
-            || (only is { IsNamed: true } && !view.Sees(only.Pool, only.Id))
-            ? Refuse(ControlStatus.StatusPermission, "this key may not read that: 'fastblock auth ls' shows its rights")
-        : request.Pool.Length > 0 && pool is null ? NoSuchPool(request.Pool)
-        : request.Image != 0 && only is not { IsNamed: true } ? NoSuchImage(request.Image) : null;
+    private MonVerdict? WhyNot(PoolInfo? pool, ImageInfo? only)
+    {
+        if (request.Labels.Count + request.Keys.Count > LabelRules.MaxLabels)
+        {
+            return Invalid($"a search has at most {LabelRules.MaxLabels} labels");
+        }
+        // Only a key that sees all pools learns that one is missing.
+        bool isPoolHidden = request.Pool.Length > 0 && !view.Sees(pool?.Id ?? new PoolId(0));
+        bool isImageHidden = only is { IsNamed: true } && !view.Sees(only.Pool, only.Id);
+        if (isPoolHidden || isImageHidden)
+        {
+            return Forbid("this key may not read that: 'fastblock auth ls' shows its rights");
+        }
+        if (request.Pool.Length > 0 && pool is null) { return NoSuchPool(request.Pool); }
+        return request.Image != 0 && only is not { IsNamed: true } ? NoSuchImage(request.Image) : null;
+    }
 
     private void ConsiderCloned(ImageInfo image)
     {
@@ -76,11 +84,12 @@ internal sealed class ImageSearch(MonFacts facts, SnapshotCommands snapshots, Fi
     private void Consider(Match one)
     {
         ReadOnlySpan<char> inPool = one.Name.AsSpan(one.Name.IndexOf('/', StringComparison.Ordinal) + 1);
-        bool isWanted = string.CompareOrdinal(one.Name, request.After) > 0
-            && inPool.StartsWith(request.Prefix, StringComparison.Ordinal)
-            && (_first.Count <= Limit || ByName.Compare(one, _first.Max) < 0)
-            && (request.Labels.Count + request.Keys.Count == 0 || LabelRules.Match(LabelsOf(one), request));
-        if (isWanted && _first.Add(one) && _first.Count > Limit + 1) { _ = _first.Remove(_first.Max); }
+        if (string.CompareOrdinal(one.Name, request.After) <= 0) { return; }
+        if (!inPool.StartsWith(request.Prefix, StringComparison.Ordinal)) { return; }
+        if (_first.Count > Limit && ByName.Compare(one, _first.Max) >= 0) { return; }
+        // Labels come last, because they have to be parsed.
+        if (request.Labels.Count + request.Keys.Count > 0 && !LabelRules.Match(LabelsOf(one), request)) { return; }
+        if (_first.Add(one) && _first.Count > Limit + 1) { _ = _first.Remove(_first.Max); }
     }
 
     private FindResult MakePage(LeaderTime now)

@@ -51,7 +51,8 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
                 $"an image, a group or a pool has at most {ClusterLimits.MaxSchedulesOfTarget} schedules: remove one");
         }
         ScheduleRecord schedule = ScheduleRecord.Parser.WithDiscardUnknownFields(true).ParseFrom(asked.ToByteArray());
-        (schedule.Id, schedule.CreatedMs) = (old?.Id ?? facts.Store.Revision + 1, old?.CreatedMs ?? now.WallMillis);
+        schedule.Id = old?.Id ?? facts.Store.Revision + 1;
+        schedule.CreatedMs = old?.CreatedMs ?? now.WallMillis;
         schedule.Paused = old is { Paused: true };
         changes.Put(MapKeys.Schedule(schedule.Id), schedule.ToByteArray());
         return Do(changes);
@@ -114,8 +115,8 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
         }
         long kept = KeepRules.CountsOf(schedule.Keep ?? new KeepRule()).Sum(count => (long)count);
         long most = kept + (schedule.LockMs / schedule.EveryMs);
-        return kept == 0 ? "a schedule must keep at least one snapshot"
-            : most < ClusterLimits.MaxImageSnapshots ? null
+        if (kept == 0) { return "a schedule must keep at least one snapshot"; }
+        return most < ClusterLimits.MaxImageSnapshots ? null
             : $"the schedule could keep or lock {most} snapshots, and needs room for one more: an image has at most "
                 + $"{ClusterLimits.MaxImageSnapshots}";
     }

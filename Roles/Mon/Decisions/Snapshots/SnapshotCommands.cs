@@ -83,11 +83,10 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     /// <summary>A tenant that has filled its part does not stop its backups.</summary>
     private async ReactorTask<MonVerdict> StartAsync(SnapshotJob job, bool onlyChecks, long nowNanos)
     {
-        if ((await job.WhyNotAsync(facts) ?? (job.Hold is null ? rounds.WhyOverPart(job) : null)) is { } refusal)
-        {
-            return Answer(refusal);
-        }
-        return onlyChecks ? Answer(new ControlReply()) : rounds.TryAdd(job) ? Await(job, nowNanos)
+        if (await job.WhyNotAsync(facts) is { } refusal) { return Answer(refusal); }
+        if (job.Hold is null && rounds.WhyOverPart(job) is { } over) { return Answer(over); }
+        if (onlyChecks) { return Answer(new ControlReply()); }
+        return rounds.TryAdd(job) ? Await(job, nowNanos)
             : Refuse(ControlStatus.StatusAgain, "too many snapshots are being taken");
     }
 
@@ -187,7 +186,8 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             return OtherId(Map.FullName(found[0]), found[0].Id, request.Id);
         }
         if (WhyNotName(request.NewName) is { } wrong) { return Invalid(wrong); }
-        (SnapshotRecord snapshot, ImageId id) = (found[0].Clone(), new ImageId(request.Image));
+        SnapshotRecord snapshot = found[0].Clone();
+        ImageId id = new ImageId(request.Image);
         if (facts.Locks.IsLocked(snapshot, now)) { return WrongState(facts.Locks.Describe(snapshot, now)); }
         if (WhyHeld(Map, snapshot) is { } held) { return held; }
         if (snapshot.Group != 0) { return WrongState($"{Map.FullName(snapshot)} is a part of a group's snapshot"); }
@@ -197,7 +197,9 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         {
             return Answer(SnapshotJob.Exists($"{Map.FullName(id)}@{request.NewName}"));
         }
-        (snapshot.Name, snapshot.Schedule, snapshot.Creator) = (request.NewName, 0, keyName);
+        snapshot.Name = request.NewName;
+        snapshot.Schedule = 0;
+        snapshot.Creator = keyName;
         MonChanges changes = new(facts.Store);
         changes.Put(snapshot);
         return Do(changes);
@@ -242,11 +244,15 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     public static MonVerdict? WhyHeld(ClusterMap map, SnapshotRecord? snapshot) => snapshot is not { HeldBy: > 0 }
         ? null : WrongState($"backups hold {map.FullName(snapshot)}, and will remove it: take a snapshot of your own");
 
-    public static MonVerdict? WhyNotLock(PoolInfo pool, long millis) => millis <= pool.MaxLockMillis ? null
-        : WrongState($"pool {pool.Name} allows "
-            + (pool.MaxLockMillis == 0 ? "no locks" : $"locks of at most {PeriodText.Format(pool.MaxLockMillis)}")
-            + $": an administrator changes that with 'fastblock pool set {pool.Name} --max-lock "
-            + $"{PeriodText.Format((long.Min(millis, ClusterLimits.MaxKeepMillis) + 999) / 1000 * 1000)}'");
+    public static MonVerdict? WhyNotLock(PoolInfo pool, long millis)
+    {
+        if (millis <= pool.MaxLockMillis) { return null; }
+        string allowed =
+            pool.MaxLockMillis == 0 ? "no locks" : $"locks of at most {PeriodText.Format(pool.MaxLockMillis)}";
+        long roundedUp = (long.Min(millis, ClusterLimits.MaxKeepMillis) + 999) / 1000 * 1000;
+        return WrongState($"pool {pool.Name} allows {allowed}: an administrator changes that with 'fastblock pool set "
+            + $"{pool.Name} --max-lock {PeriodText.Format(roundedUp)}'");
+    }
 
     /// <param name="isForced">Frees the snapshot of a rejoin, whose space the first cycle may need.</param>
     /// <returns>What has to happen before the snapshot can go; null = nothing.</returns>
@@ -254,22 +260,21 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
     {
         if (!Map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image) || !image.IsStandby) { return null; }
         SeriesRecord? series = facts.Store.Backups.Series.GetValueOrDefault(image.StandbyOf);
-        return image.StandbyOf == snapshot.HeldBy || SeriesWriter.Names(series, snapshot) ? "'fastblock mirror rm'"
-            : !isForced && series is not null
-                && series.Members.Any(one => one.LastSnapshot == snapshot.Id && MirrorRules.HasOwnState(series, one))
-                ? "the rejoin has copied a backup, unless an administrator gives --force" : null;
+        bool isHeld = image.StandbyOf == snapshot.HeldBy || SeriesWriter.Names(series, snapshot);
+        if (isHeld) { return "'fastblock mirror rm'"; }
+        bool isOfRejoin = series is not null
+            && series.Members.Any(one => one.LastSnapshot == snapshot.Id && MirrorRules.HasOwnState(series, one));
+        return isOfRejoin && !isForced ? "the rejoin has copied a backup, unless an administrator gives --force" : null;
     }
 
     private MonVerdict? WhyStays(SnapshotRecord snapshot, SnapshotRemoveRequest request, Rights rights,
         OpenSnapshots open, LeaderTime now)
     {
-        (string name, ImageId image) = (Map.FullName(snapshot), new ImageId(snapshot.Image));
-        if (rights is KeyRights(var client) && PoolOf(snapshot) is { } pool
-            && !client.Allows(AuthLevel.Manage, pool.Id, image)
-            && !(snapshot.HeldBy == 0 && snapshot.Creator == client.Name && client.AllowsBackup(pool.Id, image)))
+        string name = Map.FullName(snapshot);
+        ImageId image = new ImageId(snapshot.Image);
+        if (rights is KeyRights(var key) && !MayRemove(key, snapshot))
         {
-            return Refuse(ControlStatus.StatusPermission,
-                $"{client.Name} may remove only its own snapshots, and @{snapshot.Name} needs --manage");
+            return Forbid($"{key.Name} may remove only its own snapshots, and @{snapshot.Name} needs --manage");
         }
         if (facts.Locks.IsLocked(snapshot, now)) { return WrongState(facts.Locks.Describe(snapshot, now)); }
         if (RestoredStore.WhyKeepsAll(facts.Store) is { } doubt) { return WrongState(doubt); }
@@ -312,6 +317,13 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
             : Refuse(ControlStatus.StatusAgain, "the leading monitor has not heard all readers yet");
     }
 
+    private bool MayRemove(ClientInfo key, SnapshotRecord snapshot)
+    {
+        ImageId image = new(snapshot.Image);
+        if (PoolOf(snapshot) is not { } pool || key.Allows(AuthLevel.Manage, pool.Id, image)) { return true; }
+        return snapshot.HeldBy == 0 && snapshot.Creator == key.Name && key.AllowsBackup(pool.Id, image);
+    }
+
     /// <summary>Finds snapshots of a group, or with group 0 of an image.</summary>
     /// <param name="name">Null = all. Otherwise those with this name, or with <paramref name="id"/>.</param>
     /// <returns>Null, or the refusal.</returns>
@@ -328,21 +340,27 @@ internal sealed class SnapshotCommands(MonFacts facts, SnapshotRounds rounds)
         if (name is null) { return null; }
         if (id == 0 && WhyNotName(name) is { } wrong) { return Invalid(wrong); }
         found = found.FindAll(one => id != 0 ? one.Id == id : one.Name == name);
+        if (!found.IsEmpty) { return null; }
         string owner = of is null ? Map.FullName(new ImageId(image)) : Map.FullName(of);
-        return !found.IsEmpty ? null : Refuse(ControlStatus.StatusNotFound,
-            $"there is no snapshot {(id != 0 ? $"{id} of {owner}" : $"{owner}@{name}")}: "
-                + $"'fastblock {(of is null ? "" : "group ")}snap ls {owner}' lists them").With(ErrorCode.NoSnapshot);
+        string missing = id != 0 ? $"{id} of {owner}" : $"{owner}@{name}";
+        string command = of is null ? "snap ls" : "group snap ls";
+        return Refuse(ControlStatus.StatusNotFound,
+            $"there is no snapshot {missing}: 'fastblock {command} {owner}' lists them").With(ErrorCode.NoSnapshot);
     }
 
     private PoolInfo? PoolOf(SnapshotRecord snapshot) =>
         Map.TryGetImage(new ImageId(snapshot.Image), out ImageInfo? image)
             && Map.TryGetPool(image.Pool, out PoolInfo? pool) ? pool : null;
 
-    private static string? WhyNotParts(SnapshotName[] parts) =>
-        parts.Length is 0 or > ClusterLimits.MaxGroupImages
-            ? $"1 to {ClusterLimits.MaxGroupImages} images can share one moment"
-        : parts.DistinctBy(part => part.Image).Count() < parts.Length ? "an image is named twice"
-        : parts.Select(part => WhyNotName(part.Name)).FirstOrDefault(why => why is not null);
+    private static string? WhyNotParts(SnapshotName[] parts)
+    {
+        if (parts.Length is 0 or > ClusterLimits.MaxGroupImages)
+        {
+            return $"1 to {ClusterLimits.MaxGroupImages} images can share one moment";
+        }
+        if (parts.DistinctBy(part => part.Image).Count() < parts.Length) { return "an image is named twice"; }
+        return parts.Select(part => WhyNotName(part.Name)).FirstOrDefault(why => why is not null);
+    }
 
     private static string? WhyNotName(string name) =>
         Names.IsValidSnapshot(name) ? null : $"that is not a snapshot name: {Names.SnapshotRule}";
