@@ -47,8 +47,9 @@ internal sealed class AutoPgs(MonFacts facts)
             {
                 Notes.Add($"pool {pool.Name} has {pool.PgCount} PGs, and should have {wanted}: {why}");
             }
-            else if (changes.IsEmpty && await IsWholeAsync(pool)) // the room was counted for one more pool
+            else if (changes.IsEmpty && await IsWholeAsync(pool))
             {
+                // Only one pool is raised in a transaction, since the room was counted for that one alone.
                 changes.Put(pool with { WantedPgCount = 2 * pool.PgCount });
             }
         }
@@ -65,8 +66,9 @@ internal sealed class AutoPgs(MonFacts facts)
             foreach (PoolInfo pool in pools)
             {
                 int dealt = pool.Deals?.PgCountOf(osd.Id) ?? pool.FirstPgCount;
-                if (pool.Admits(osd) && !ShardDeals.IsEven(dealt, osd.Shards)
-                    && ShardDeals.IsEven(pool.PgCount, osd.Shards))
+                if (!pool.Admits(osd) || ShardDeals.IsEven(dealt, osd.Shards)) { continue; }
+                // A remade OSD would deal out the present number of PGs.
+                if (ShardDeals.IsEven(pool.PgCount, osd.Shards))
                 {
                     Uneven.Add($"osd.{osd.Id.Value}: pool {pool.Name} had {dealt} PGs for its {osd.Shards} shards");
                     break;

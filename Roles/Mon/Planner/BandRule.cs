@@ -33,9 +33,11 @@ internal sealed class BandRule(ClusterMap map, PoolInfo pool)
     public string? WhyNarrow(ImageId image, long imageBytes)
     {
         int strands = Band.Of(image).Strands;
-        long mostBytes = Math.Max(ShardBytes / NarrowParts, pool.ObjectBytes); // no band parts an object
-        return strands >= pool.PgCount || ShardBytes == 0 || imageBytes / strands <= mostBytes ? null
-            : $"lies in {strands} of {pool.PgCount} PGs, with up to {SizeText.Format(imageBytes / strands)} in each";
+        if (strands >= pool.PgCount || ShardBytes == 0) { return null; }
+        long strandBytes = imageBytes / strands;
+        // A wider band would not help a strand that holds a single object.
+        if (strandBytes <= Math.Max(ShardBytes / NarrowParts, pool.ObjectBytes)) { return null; }
+        return $"lies in {strands} of {pool.PgCount} PGs, with up to {SizeText.Format(strandBytes)} in each";
     }
 
     private long FindMedian()

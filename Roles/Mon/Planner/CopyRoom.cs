@@ -29,12 +29,17 @@ internal sealed class CopyRoom
     private const long MostBytes = 1L << 60;
 
     /// <summary>A shard, or a shared file system.</summary>
+    /// <param name="beginBytes">A copy begins only if it ends within this usage.</param>
+    /// <param name="goOnBytes">A copy is given up if it would end above this usage.</param>
     /// <param name="brimBytes">Usage at which an OSD stops a state transfer.</param>
     private sealed class Space(long sizeBytes, long beginBytes, long goOnBytes, long brimBytes)
     {
-        /// <summary>Bytes of the PGs that vote here, and of those with the copies under way. Both count a PG as its
-        /// leader does, so that shards with the same PGs have exactly the same figure.</summary>
-        public long Voting, Planned;
+        /// <summary>Bytes of the PGs that vote here. Each counts with the size that its leader reports, so that shards
+        /// with the same PGs have exactly the same figure.</summary>
+        public long Voting;
+
+        /// <summary>The same, together with the PGs that are being copied here.</summary>
+        public long Planned;
 
         /// <summary>Bytes of the replicas that are to stay, once they are complete.</summary>
         public long Kept;
@@ -42,7 +47,9 @@ internal sealed class CopyRoom
         /// <summary>Other used bytes: replicas that leave, checksums, and data newer than the reports of PGs.</summary>
         public long Others;
 
+        /// <summary>Bytes for which copies may still begin.</summary>
         public long Left => beginBytes - Kept - Others;
+
         public bool IsOverbooked => Kept > goOnBytes;
 
         public bool MayGrowBy(long bytes) => bytes <= goOnBytes - Kept - Others;
@@ -50,15 +57,22 @@ internal sealed class CopyRoom
         /// <summary>Returns the bytes that may begin to come until this shard is as full as another one.</summary>
         public long LeftLike(Space peer) => Math.Min(LevelOf(peer) - Planned, brimBytes - Kept - Others);
 
+        /// <summary>True if copies that were allowed by <see cref="LeftLike"/> may go on. They get the same margin as
+        /// others, which keeps an aborted copy from beginning again at once.</summary>
         public bool MayGoOnLike(Space peer) => Planned <= LevelOf(peer) + goOnBytes - beginBytes && Kept <= brimBytes;
 
         private long SizeBytes => sizeBytes;
 
-        /// <summary>A peer that its PGs have outgrown is no measure.</summary>
-        private long LevelOf(Space peer) => peer.Voting == 0 || peer.Voting > peer.SizeBytes ? -sizeBytes
-            : (long)((Int128)peer.Voting * sizeBytes / peer.SizeBytes);
+        /// <summary>Returns the bytes with which this space is as full as the peer; negative = none fit.</summary>
+        private long LevelOf(Space peer)
+        {
+            // A peer without PGs, or one that its PGs have outgrown, is no measure.
+            if (peer.Voting == 0 || peer.Voting > peer.SizeBytes) { return -sizeBytes; }
+            return (long)((Int128)peer.Voting * sizeBytes / peer.SizeBytes);
+        }
     }
 
+    /// <param name="Source">The file system that the OSD shares with others; null = none.</param>
     private sealed record OsdSpaces(OsdId Id, Space[] Shards, Space? Source);
 
     private readonly MonFacts _facts;
@@ -99,7 +113,8 @@ internal sealed class CopyRoom
     /// <summary>Returns the items of work since the last call, for <see cref="WorkSteps"/>: at least one.</summary>
     public int TakeWork()
     {
-        (int work, _work) = (_work + 1, 0);
+        int work = _work + 1;
+        _work = 0;
         return work;
     }
 
@@ -111,9 +126,11 @@ internal sealed class CopyRoom
     {
         if (SpacesOf(osd) is not { } spaces) { return; }
         Space shard = ShardOf(spaces, pg);
-        (shard.Kept, shard.Planned) = (Add(shard.Kept, bytes), Add(shard.Planned, bytes));
+        shard.Kept = Add(shard.Kept, bytes);
+        shard.Planned = Add(shard.Planned, bytes);
         if (spaces.Source is not { } source) { return; }
-        (source.Kept, source.Planned) = (Add(source.Kept, bytes), Add(source.Planned, bytes));
+        source.Kept = Add(source.Kept, bytes);
+        source.Planned = Add(source.Planned, bytes);
     }
 
     /// <summary>True if the member has no vote, and no room to begin its copy or to go on with it.</summary>
@@ -121,6 +138,7 @@ internal sealed class CopyRoom
     public bool Lacks(PgInfo pg, PgMember member, List<PgMember> beside)
     {
         if (PgMembership.Contains(pg.Voters, member) || !Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { return false; }
+        // It counts as a voter that was away. The limits for newcomers would leave a full pool with one copy.
         if (pg.IsLeftBehind(member)) { return false; }
         if (!pg.IsTarget(member)) { return LeftOn(osd, pg, _facts.BytesOf(pg), beside) < _facts.BytesTo(pg, member); }
         return CannotGoOn(pg, member, osd);
@@ -131,22 +149,25 @@ internal sealed class CopyRoom
     {
         if (SpacesOf(osd.Id) is not { } spaces) { return osd.Full; }
         bool isCopying = _facts.BytesTo(pg, member) > 0;
-        if (isCopying && spaces.Source is { IsOverbooked: true } source
-            && (PgMembership.Contains(pg.Voters, member) || !PeersOf(pg, osd, source).Exists(source.MayGoOnLike)))
+        // Beyond the limit, only a newcomer may go on, and only until it is as full as one of its peers.
+        bool votes = PgMembership.Contains(pg.Voters, member);
+        if (isCopying && spaces.Source is { IsOverbooked: true } source)
         {
-            return true;
+            if (votes || !PeersOf(pg, osd, source).Exists(source.MayGoOnLike)) { return true; }
         }
         Space shard = ShardOf(spaces, pg);
-        if (!osd.Full && !(isCopying && shard.IsOverbooked)) { return false; }
-        return PgMembership.Contains(pg.Voters, member) || !PeersOf(pg, osd).Exists(shard.MayGoOnLike);
+        bool isBeyondLimit = osd.Full || (isCopying && shard.IsOverbooked);
+        if (!isBeyondLimit) { return false; }
+        return votes || !PeersOf(pg, osd).Exists(shard.MayGoOnLike);
     }
 
     /// <summary>True if a replica that is no member has room for the bytes that it lacks.</summary>
     public bool CanCatchUp(PgInfo pg, PgMember member)
     {
         long bytes = _facts.BytesTo(pg, member);
-        return bytes == 0 || (SpacesOf(member.Osd) is { } spaces && ShardOf(spaces, pg).MayGrowBy(bytes)
-            && spaces.Source?.MayGrowBy(bytes) is not false);
+        if (bytes == 0) { return true; }
+        if (SpacesOf(member.Osd) is not { } spaces) { return false; }
+        return ShardOf(spaces, pg).MayGrowBy(bytes) && (spaces.Source is null || spaces.Source.MayGrowBy(bytes));
     }
 
     /// <summary>Looks for an OSD with room for one more replica of the PG, and prefers one with much room.</summary>
@@ -166,14 +187,23 @@ internal sealed class CopyRoom
         }
         OsdInfo? best = null;
         long bytes = _facts.BytesOf(pg);
-        (long mostLeft, int seen) = (bytes - 1, 0);
-        for (int i = 0; i < places.Count && (best is null || seen < Compared); i++, _work++)
+        long mostLeft = bytes - 1; // the PG must fit
+        int seen = 0;
+        // Each PG begins at its own place in the list, so that the PGs of a pool compare different OSDs.
+        long first = (long)pg.Id.Number * Compared;
+        for (int i = 0; i < places.Count; i++)
         {
-            (OsdInfo osd, string domain) = places[(int)((((long)pg.Id.Number * Compared) + i) % places.Count)];
+            if (best is not null && seen >= Compared) { break; }
+            _work++;
+            (OsdInfo osd, string domain) = places[(int)((first + i) % places.Count)];
             if (_takenDomains.Contains(domain) || !may(osd)) { continue; }
             seen++;
             long left = LeftOn(osd, pg, bytes, beside);
-            if (left > mostLeft) { (best, mostLeft) = (osd, left); }
+            if (left > mostLeft)
+            {
+                best = osd;
+                mostLeft = left;
+            }
         }
         hasPlaces = seen > 0;
         return best is null ? null : new PgMember(best.Id, best.Device);
@@ -214,10 +244,13 @@ internal sealed class CopyRoom
         long left = isMarked ? -1 : shard.Left;
         if (left < pgBytes)
         {
+            // A missing replica may still fill the shard as far as the fullest of its peers.
             foreach (Space peer in PeersOf(pg, osd)) { left = Math.Max(left, shard.LeftLike(peer)); }
             left = Math.Min(left, pgBytes); // ranks below each OSD that stays below "nearly full"
         }
         if (spaces.Source is not { } source) { return left; }
+
+        // The same rules apply to a shared file system.
         long unbooked = 0;
         foreach (PgMember other in beside)
         {
@@ -242,19 +275,17 @@ internal sealed class CopyRoom
     private List<Space> PeersOf(PgInfo pg, OsdInfo to, Space? filled = null)
     {
         _peers.Clear();
-        if ((Lost is null && _lacksReplica?.Invoke(pg) is not true) || Sabotage.Is(SabotageKind.MissingReplicaWaits))
-        {
-            return _peers;
-        }
+        bool lacksReplica = Lost is not null || _lacksReplica?.Invoke(pg) is true;
+        if (!lacksReplica || Sabotage.Is(SabotageKind.MissingReplicaWaits)) { return _peers; }
         foreach (PgMember voter in pg.Voters)
         {
-            if (voter.Osd != to.Id && Map.TryGetOsd(voter.Osd, out OsdInfo? peer) && peer.Up && (peer.Full || !to.Full)
-                && Lost?.Invoke(peer) is not true && SpacesOf(peer.Id) is { } spaces
-                && (filled is null || spaces.Source != filled))
-            {
-                _peers.AddRange(spaces.Shards);
-                if (spaces.Source is { } source) { _peers.Add(source); }
-            }
+            if (voter.Osd == to.Id || !Map.TryGetOsd(voter.Osd, out OsdInfo? peer) || !peer.Up) { continue; }
+            if (to.Full && !peer.Full) { continue; }
+            if (Lost?.Invoke(peer) is true) { continue; }
+            if (SpacesOf(peer.Id) is not { } spaces) { continue; }
+            if (filled is not null && spaces.Source == filled) { continue; }
+            _peers.AddRange(spaces.Shards);
+            if (spaces.Source is { } source) { _peers.Add(source); }
         }
         _work += _peers.Count / 8;
         return _peers;
@@ -263,7 +294,8 @@ internal sealed class CopyRoom
     private List<(OsdInfo Osd, string Domain)> PlacesOf(PoolInfo pool)
     {
         if (_places.TryGetValue(pool.Id.Value, out List<(OsdInfo Osd, string Domain)>? places)) { return places; }
-        _places.Add(pool.Id.Value, places = []);
+        places = [];
+        _places.Add(pool.Id.Value, places);
         foreach (PlacementOsd place in PlannerInput.PlaceableOsds(Map, pool))
         {
             if (Map.TryGetOsd(place.Id, out OsdInfo? osd)) { places.Add((osd, place.Domain)); }
@@ -298,15 +330,22 @@ internal sealed class CopyRoom
             Space shard = shards[Map.ShardOf(pg, osd.Id) % shards.Length];
             counted = Add(counted, stat.UsedBytes);
             if (!pg.IsTarget(self)) { shard.Others = Add(shard.Others, stat.UsedBytes); }
+            else if (PgMembership.Contains(pg.Voters, self))
+            {
+                long whole = _facts.BytesOf(pg);
+                // A voter that was away gets what it lacks, without the planner's consent.
+                shard.Kept = Add(shard.Kept, stat.UsedBytes + _facts.BytesTo(pg, self));
+                shard.Planned = Add(shard.Planned, whole);
+                shard.Voting = Add(shard.Voting, whole);
+            }
             else
             {
-                // A voter that was away gets what it lacks, without the planner's consent.
-                (bool votes, long whole) = (PgMembership.Contains(pg.Voters, self), _facts.BytesOf(pg));
-                shard.Kept = Add(shard.Kept, stat.UsedBytes + (votes ? _facts.BytesTo(pg, self) : 0));
-                shard.Planned = Add(shard.Planned, votes ? whole : Math.Min(whole, stat.UsedBytes));
-                shard.Voting = Add(shard.Voting, votes ? whole : 0);
+                // This is the part of a copy that has arrived. CountAsync books the rest.
+                shard.Kept = Add(shard.Kept, stat.UsedBytes);
+                shard.Planned = Add(shard.Planned, Math.Min(_facts.BytesOf(pg), stat.UsedBytes));
             }
         }
+        // Used bytes that belong to no PG are spread over the shards.
         foreach (Space shard in shards) { shard.Others += Math.Max(0, report.UsedBytes - counted) / shards.Length; }
         _work += report.Pgs.Count;
         return shards;
@@ -315,7 +354,8 @@ internal sealed class CopyRoom
     private Space? SourceOf(ulong id)
     {
         if (_sources.TryGetValue(id, out Space? source)) { return source; }
-        if ((_shared ??= SharedRoom.OfLiving(_facts)).LastingSpaceOf(id) is { } device)
+        _shared ??= SharedRoom.OfLiving(_facts);
+        if (_shared.LastingSpaceOf(id) is { } device)
         {
             source = SpaceOf(device, Map.Cluster!.Shards, parts: 1, isShared: true);
             source.Kept = Math.Min(device.UsedBytes, MostBytes);
@@ -345,10 +385,12 @@ internal sealed class CopyRoom
         long size = Math.Min(device.SizeBytes, MostBytes) / parts;
         if (Sabotage.Is(SabotageKind.RecoveryFillsUp)) { return new Space(size, size, size, size); }
         long usable = device.UsableBytes(shards) / parts;
-        (int near, int full) = (_facts.Options.NearFullPercent, _facts.Options.FullPercent);
-        return new Space(size, Math.Min(size / 100 * near, usable / 100 * BeginPercent),
-            Math.Min(size / 200 * (near + full), usable / 100 * GoOnPercent),
-            isShared ? usable : device.BrimBytes(shards) / parts);
+        int near = _facts.Options.NearFullPercent;
+        int full = _facts.Options.FullPercent;
+        long beginBytes = Math.Min(size / 100 * near, usable / 100 * BeginPercent);
+        long goOnBytes = Math.Min(size / 200 * (near + full), usable / 100 * GoOnPercent); // halfway to "full"
+        long brimBytes = isShared ? usable : device.BrimBytes(shards) / parts;
+        return new Space(size, beginBytes, goOnBytes, brimBytes);
     }
 
     private Space ShardOf(OsdSpaces spaces, PgInfo pg) =>

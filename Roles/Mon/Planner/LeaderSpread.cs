@@ -31,6 +31,10 @@ internal sealed class LeaderSpread
     /// <summary>A number divisible by every number of members up to 2 * MaxReplicas.</summary>
     private const int Whole = 2520;
 
+    /// <summary>In the first choice, a leadership that a shard lacks counts like this many that its OSD lacks.
+    /// </summary>
+    private const int ShardWeight = 1024;
+
     private LeaderSpread(int[][] members, PoolShards shardOf, int osds, WorkSteps steps)
     {
         _steps = steps;
@@ -87,9 +91,11 @@ internal sealed class LeaderSpread
             {
                 int place = Place(osd, shard);
                 all += share[place];
-                (_low[place], _high[place]) = (share[place] / Whole, (share[place] + Whole - 1) / Whole);
+                _low[place] = share[place] / Whole;
+                _high[place] = (share[place] + Whole - 1) / Whole;
             }
-            (_totalLow[osd], _totalHigh[osd]) = (all / Whole, (all + Whole - 1) / Whole);
+            _totalLow[osd] = all / Whole;
+            _totalHigh[osd] = (all + Whole - 1) / Whole;
         }
     }
 
@@ -122,10 +128,14 @@ internal sealed class LeaderSpread
         _total[osd]++;
     }
 
+    /// <summary>Rates how far the OSD is below its share: mainly on the PG's shard, and then over the whole pool.
+    /// </summary>
     private int Need(int osd, int pg)
     {
         int place = PlaceOf(pg, osd);
-        return ((_high[place] - _load[place]) * 1024) + _totalHigh[osd] - _total[osd];
+        int onShard = _high[place] - _load[place];
+        int inPool = _totalHigh[osd] - _total[osd];
+        return (onShard * ShardWeight) + inPool;
     }
 
     /// <summary>Number of PGs that a path search covers in the time of one item of a step.</summary>
@@ -154,10 +164,12 @@ internal sealed class LeaderSpread
         int[] high = wholePool ? _totalHigh : _high;
         for (int i = 0; i < count; i++)
         {
-            bool wrong = upper ? load[i] > high[i] : load[i] < low[i];
-            if (!wrong) { continue; }
-            if (upper && TryPass(i, j => load[j] < high[j], wholePool)) { return true; }
-            if (upper) { continue; }
+            if (upper)
+            {
+                if (load[i] > high[i] && TryPass(i, j => load[j] < high[j], wholePool)) { return true; }
+                continue;
+            }
+            if (load[i] >= low[i]) { continue; }
             for (int from = 0; from < count; from++)
             {
                 if (load[from] > low[from] && TryPass(from, j => j == i, wholePool)) { return true; }
@@ -182,7 +194,8 @@ internal sealed class LeaderSpread
         while (queue.Count > 0)
         {
             int node = queue.Dequeue();
-            int found = wholePool ? (node >= places ? node - places : -1) : node;
+            // A search over the whole pool ends only at the hub of an OSD. For a place, this index is negative.
+            int found = wholePool ? node - places : node;
             if (found >= 0 && node != start && accept(found))
             {
                 Pass(start, node, parent, by, places);

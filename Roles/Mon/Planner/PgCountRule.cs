@@ -49,10 +49,14 @@ internal static class PgCountRule
         }
         shardBytes.Sort();
         int count = Math.Max(pool.PgCount, pool.HasAutoPgs ? LeastPgs : 1);
-        while (count < ClusterLimits.MaxPgsPerPool && 2L * count * pool.Replicas <= MostPerShard * shards
-            && (count * pool.Replicas < LeastPerShard * shards || count < even
-                || bytes / count > shardBytes[shardBytes.Count / 2] / PartsOfShard))
+        while (count < ClusterLimits.MaxPgsPerPool)
         {
+            bool mayDouble = 2L * count * pool.Replicas <= MostPerShard * shards; // never without OSDs
+            if (!mayDouble) { break; }
+            bool hasTooFewPerShard = count * pool.Replicas < LeastPerShard * shards;
+            bool isDealtUnevenly = count < even;
+            bool hasLargePgs = bytes / count > shardBytes[shardBytes.Count / 2] / PartsOfShard;
+            if (!hasTooFewPerShard && !isDealtUnevenly && !hasLargePgs) { break; }
             count *= 2;
         }
         return count;

@@ -45,8 +45,9 @@ internal sealed class PgGoals(MonFacts facts)
                 && plan.TryFollow(pool, Map.PgsOf(pool.Id));
             if (!follows)
             {
-                _ = _plans.Remove(pool.Id.Value);
-                _plans[pool.Id.Value] = plan = await PlanPoolAsync(pool);
+                _ = _plans.Remove(pool.Id.Value); // the new plan takes many steps, and the old one is void meanwhile
+                plan = await PlanPoolAsync(pool);
+                _plans[pool.Id.Value] = plan;
             }
             if (plan!.IsCramped) { CrampedPools.Add(pool.Name); }
         }
@@ -80,7 +81,8 @@ internal sealed class PgGoals(MonFacts facts)
         foreach (uint id in _plans.Keys)
         {
             if (Map.TryGetPool(new PoolId(id), out _)) { continue; }
-            (removed ??= []).Add(id);
+            removed ??= [];
+            removed.Add(id);
         }
         foreach (uint id in removed ?? []) { _ = _plans.Remove(id); }
     }
@@ -91,7 +93,9 @@ internal sealed class PgGoals(MonFacts facts)
         List<PlacementOsd> osds = PlannerInput.PlaceableOsds(Map, pool);
         bool isCramped = PlannerInput.CountDomains(osds) < pool.Replicas;
         List<PgInfo> pgs = PlannerInput.PgsOf(Map, pool);
-        if (pgs.Count < pool.PgCount || (pgs.Count > pool.PgCount && Sabotage.Is(SabotageKind.HalfSplitUnplanned)))
+        if (pgs.Count < pool.PgCount) { return new PoolPlan(pool, isCramped, [], []); }
+        bool isHalfSplit = pgs.Count > pool.PgCount;
+        if (isHalfSplit && Sabotage.Is(SabotageKind.HalfSplitUnplanned))
         {
             return new PoolPlan(pool, isCramped, [], []);
         }

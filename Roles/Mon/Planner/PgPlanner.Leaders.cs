@@ -21,6 +21,7 @@ internal sealed partial class PgPlanner
             if (pgs.Count < pool.PgCount || await IsUnderWayAsync(pgs)) { continue; }
             int before = left;
             left = await SpreadLeadersAsync(changes, pool, pgs, left);
+            // Only a pass that changes nothing shows that the pool is done.
             plan.AreLeadersSpread = left == before;
             if (left <= 0) { return; }
         }
@@ -51,6 +52,8 @@ internal sealed partial class PgPlanner
         return false;
     }
 
+    /// <param name="left">Number of records that the transaction may still change.</param>
+    /// <returns>That number afterwards.</returns>
     private async ReactorTask<int> SpreadLeadersAsync(MonChanges changes, PoolInfo pool, List<PgInfo> pgs, int left)
     {
         Dictionary<OsdId, int> index = []; // looked up only

@@ -15,7 +15,11 @@ internal sealed partial class PgPlanner
     {
         if (!pg.IsSettled) { return false; }
         int lost = 0;
-        foreach (PgMember member in pg.Members) { lost += HasLost(pg, member) ? 1 : 0; }
+        foreach (PgMember member in pg.Members)
+        {
+            if (HasLost(pg, member)) { lost++; }
+        }
+        // A lost replica is copied again, as long as another one is left.
         return Goals.MoveOf(pg) is not null || (lost > 0 && lost < pg.Members.Count);
     }
 
@@ -32,7 +36,8 @@ internal sealed partial class PgPlanner
             bool mayWait = pg.IsSettled ? Goals.MoveOf(pg) is not null : pg.HasLeftBehind;
             if (pg.State is not PgState.Active || !mayWait) { continue; }
             if (Map.Cluster!.Has(ClusterFlag.Norebalance) && !MissesReplica(pg)) { continue; }
-            if (PgMembership.IsSameSet(NextTarget(pg, room, out OsdId? cramped), pg.Members) && cramped is { } osd)
+            List<PgMember> next = NextTarget(pg, room, out OsdId? cramped);
+            if (PgMembership.IsSameSet(next, pg.Members) && cramped is { } osd)
             {
                 waiting.Add((pg, osd, facts.BytesOf(pg)));
             }
@@ -49,11 +54,13 @@ internal sealed partial class PgPlanner
         foreach (PgMember member in Goals.GoalOf(pg))
         {
             bool votes = (PgMembership.Contains(pg.Voters, member) || pg.IsLeftBehind(member)) && !HasLost(pg, member);
-            left = Units.SaturatingAdd(left, votes ? Progress.LackOf(leader, member) ?? 0 : facts.BytesTo(pg, member));
+            long? lacking = votes ? Progress.LackOf(leader, member) : facts.BytesTo(pg, member);
+            left = Units.SaturatingAdd(left, lacking ?? 0);
         }
         return left;
     }
 
+    /// <summary>True if all newcomers of the target can be filled now, and the leader is free to fill them.</summary>
     private bool MayStart(RecoveryLoad load, CopyRoom room, PgInfo pg, List<PgMember> next)
     {
         _ = facts.LeaderStat(pg, out OsdId leader);
@@ -86,8 +93,10 @@ internal sealed partial class PgPlanner
 
     /// <summary>Counts a PG's recoveries under the given target: for each OSD that must be filled, and for the leader
     /// that fills them.</summary>
+    /// <param name="by">1 = they are added to the load; -1 = they are taken out.</param>
     private void AddRecoveries(RecoveryLoad load, PgInfo pg, IReadOnlyList<PgMember> target, int by)
     {
+        // Without a report, all members of the present target count as voters.
         if (pg.Reported is null && ReferenceEquals(target, pg.Members)) { return; }
         bool copies = false;
         foreach (PgMember member in target)
@@ -107,6 +116,13 @@ internal sealed partial class PgPlanner
             && !IsClosed(osd, pg) && !Progress.IsStalled(pg, member);
 
     /// <summary>True if the OSD is full, unless the PG lacks a replica and has a voter that is full, too.</summary>
-    private bool IsClosed(OsdInfo osd, PgInfo pg) => osd.Full && !(LacksReplica(pg) && pg.Voters.Any(voter =>
-        voter.Osd != osd.Id && Map.TryGetOsd(voter.Osd, out OsdInfo? peer) && peer is { Up: true, Full: true }));
+    private bool IsClosed(OsdInfo osd, PgInfo pg)
+    {
+        if (!osd.Full) { return false; }
+        // A missing replica may fill an OSD as far as its peers. The new OSD is then no worse off than they are.
+        return !LacksReplica(pg) || !pg.Voters.Any(IsFullPeer);
+
+        bool IsFullPeer(PgMember voter) =>
+            voter.Osd != osd.Id && Map.TryGetOsd(voter.Osd, out OsdInfo? peer) && peer is { Up: true, Full: true };
+    }
 }

@@ -11,7 +11,27 @@ using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Planner;
 
-/// <summary>Moves each PG to its goal, one target at a time.</summary>
+/// <summary>
+/// Works out the next target of a PG.
+///
+/// The goal is the set of members that should hold the PG in the end. It follows from weights and failure domains
+/// alone. The target (<see cref="PgInfo.Members"/>) is the set to which the PG's leader is moving it now. The voters
+/// are the members that the leader has last reported. A newcomer is a member without a vote: it needs a copy of the
+/// data first. A pair is a PG with two replicas. When one fails, the other goes on alone, and leaves it behind.
+///
+/// A target changes for these reasons, which <see cref="NextTarget"/> applies in this order:
+///
+/// 1. The goal is another one: an OSD came, went out, or has another weight or place, or the pool's rules changed.
+/// 2. A member has lost its replica. It leaves, and can then join again as a newcomer.
+/// 3. A member of the goal lacks the space for its copy. Another OSD stands in for it, if one can.
+/// 4. A member needs a copy, but takes no connection for it. Another OSD stands in for it, too.
+/// 5. Replicas are missing, and only some newcomers can receive data. The others are left out for now.
+/// 6. A member without space has no stand-in. The PG goes back to its voters.
+/// 7. A pair would have one member. It keeps its older copy, or takes that back.
+///
+/// <see cref="OneAtATime"/> then puts off all replacements but one. PgPlanner.Steps.cs decides when the PG gets the new
+/// target.
+/// </summary>
 internal sealed partial class PgPlanner
 {
     private async ReactorTask StepTargetsAsync(MonChanges changes)
@@ -24,25 +44,29 @@ internal sealed partial class PgPlanner
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (pg.State is not PgState.Active || pg.Recovery is { IsPending: true }) { continue; }
-            if (!pg.IsSettled) { AddRecoveries(load, pg, pg.Members, 1); }
+            if (!pg.IsSettled) { AddRecoveries(load, pg, pg.Members, by: 1); }
             bool isUrgent = MissesReplica(pg) || WaitsForRoom(pg, room) || HasHopelessMember(pg, room);
             if (!isUrgent && Goals.MoveOf(pg) is null) { continue; }
-            if (Map.ForkingChildOf(pg) is not null) { continue; } // the child is founded with these members
-            (isUrgent ? urgent : others).Add(pg);
+            // A PG that is splitting keeps its members, since its child is founded with them.
+            if (Map.ForkingChildOf(pg) is not null) { continue; }
+            if (isUrgent) { urgent.Add(pg); }
+            else { others.Add(pg); }
         }
+
         int left = MonLimits.PgsPerTransaction;
         foreach (PgInfo pg in urgent)
         {
             if (left <= 0) { return; }
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
-            left -= Step(changes, load, room, pg);
+            if (TryStep(changes, load, room, pg)) { left--; }
         }
         if (Map.Cluster!.Has(ClusterFlag.Norebalance)) { return; }
         foreach (PgInfo pg in others)
         {
             if (left <= 0) { return; }
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
-            if (!WaitsForPlace(load, pg)) { left -= Step(changes, load, room, pg); }
+            if (WaitsForPlace(load, pg)) { continue; }
+            if (TryStep(changes, load, room, pg)) { left--; }
         }
     }
 
@@ -64,45 +88,69 @@ internal sealed partial class PgPlanner
         return hasNewcomer;
     }
 
-    /// <returns>Number of changed records: 1 or 0.</returns>
-    private int Step(MonChanges changes, RecoveryLoad load, CopyRoom room, PgInfo pg)
+    /// <summary>Gives the PG its next target, if that is another one and may begin now.</summary>
+    /// <returns>True if the PG's record was changed.</returns>
+    private bool TryStep(MonChanges changes, RecoveryLoad load, CopyRoom room, PgInfo pg)
     {
         List<PgMember> next = OneAtATime(pg, room, NextTarget(pg, room, out _));
-        if (PgMembership.IsSameSet(next, pg.Members) || facts.LeaderStat(pg) is null) { return 0; }
+        if (PgMembership.IsSameSet(next, pg.Members)) { return false; }
+        // Only a leader can carry a change out.
+        if (facts.LeaderStat(pg) is null) { return false; }
         // This transaction already has a newer record of the PG, from its leader's report.
-        if (changes.Has(MapKeys.Pg(pg.Id))) { return 0; }
+        if (changes.Has(MapKeys.Pg(pg.Id))) { return false; }
         // A change that has begun is finished first, unless it is stuck.
-        if (!pg.IsSettled && !IsStuck(pg, room)) { return 0; }
-        if (WouldKeepWorse(pg, next)) { return 0; }
-        AddRecoveries(load, pg, pg.Members, -1);
-        bool starts = MayStart(load, room, pg, next);
-        if (!starts && FillsOneThatIsOut(pg)) { (next, starts) = ([.. pg.Voters], true); }
-        AddRecoveries(load, pg, starts ? next : pg.Members, 1);
-        if (!starts) { return 0; }
+        if (!pg.IsSettled && !IsStuck(pg, room)) { return false; }
+        if (WouldKeepWorse(pg, next)) { return false; }
+
+        // The copies of the present target must not count against those that replace them.
+        AddRecoveries(load, pg, pg.Members, by: -1);
+        if (!MayStart(load, room, pg, next))
+        {
+            if (!FillsOneThatIsOut(pg))
+            {
+                AddRecoveries(load, pg, pg.Members, by: 1);
+                return false;
+            }
+            // The next copy has to wait for its turn, but the useless one ends now.
+            next = [.. pg.Voters];
+        }
+        AddRecoveries(load, pg, next, by: 1);
         Rebook(room, pg, next);
         changes.Put(pg with
         {
             Members = [.. next],
+            // Without a report, the voters are taken from the target. So the old target is recorded in its place.
             Reported = pg.Reported ?? new PgMembership(0, 0) { Voters = pg.Members },
             PreferredLeader = PgMembership.Contains(next, Preferred(pg)) ? pg.PreferredLeader : FirstVoter(pg, next),
         });
-        return 1;
+        return true;
     }
 
-    /// <summary>True if a sound PG is being copied to an OSD that went out. That ends before the next copy has its
-    /// turn.</summary>
-    private bool FillsOneThatIsOut(PgInfo pg) =>
-        !pg.IsSettled && CountLasting(pg) >= Math.Max(pg.Members.Count, pg.Voters.Count)
-        && FindBeside(pg, [], pg.Members, (member, osd) => !osd.In && !PgMembership.Contains(pg.Voters, member))
-            is not null;
+    /// <summary>True if a PG that has all its replicas is being copied to an OSD that went out.</summary>
+    private bool FillsOneThatIsOut(PgInfo pg)
+    {
+        if (pg.IsSettled) { return false; }
+        bool hasAllReplicas = CountLasting(pg) >= Math.Max(pg.Members.Count, pg.Voters.Count);
+        return hasAllReplicas && FindBeside(pg, [], pg.Members, IsNewcomerThatIsOut) is not null;
+
+        bool IsNewcomerThatIsOut(PgMember member, OsdInfo osd) => !osd.In && !PgMembership.Contains(pg.Voters, member);
+    }
 
     /// <summary>True if a PG with too many replicas would keep one that is down or damaged, and give up those that can
     /// repair it.</summary>
-    private bool WouldKeepWorse(PgInfo pg, List<PgMember> next) =>
-        Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pg.Voters.Count > pool.Replicas
-        && next.Exists(member => PgMembership.Contains(pg.Voters, member) && (!facts.IsUp(member)
-            || facts.StatOf(pg, member) is not { Role: PgRole.Leader or PgRole.Follower } stat
-            || stat.DamagedBlocks > stat.Unrepairable));
+    private bool WouldKeepWorse(PgInfo pg, List<PgMember> next)
+    {
+        bool hasTooMany = Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pg.Voters.Count > pool.Replicas;
+        return hasTooMany && next.Exists(member => PgMembership.Contains(pg.Voters, member) && NeedsOthers(pg, member));
+    }
+
+    /// <summary>True if the voter is down, takes no part, or has damage that other replicas can repair.</summary>
+    private bool NeedsOthers(PgInfo pg, PgMember voter)
+    {
+        if (!facts.IsUp(voter)) { return true; }
+        if (facts.StatOf(pg, voter) is not { Role: PgRole.Leader or PgRole.Follower } stat) { return true; }
+        return stat.DamagedBlocks > stat.Unrepairable;
+    }
 
     /// <summary>Ends the growth of the pools whose PGs all have their new replicas.</summary>
     private async ReactorTask EndGrowthAsync(MonChanges changes)
@@ -118,46 +166,75 @@ internal sealed partial class PgPlanner
         }
     }
 
-    /// <summary>Returns the members that should hold the PG next: the goal, except for two kinds of members. A member
-    /// that lost its replica rejoins as a new one, once the PG's log no longer names the old one. A member without
-    /// room is left out, and another OSD takes its place if one can.</summary>
+    /// <summary>Returns the members that should hold the PG next. The numbers are those of the list above.</summary>
     /// <param name="cramped">A member of the goal that has no room; null = none.</param>
     private List<PgMember> NextTarget(PgInfo pg, CopyRoom room, out OsdId? cramped)
     {
         List<PgMember> next = [];
-        int open = 0;
+        int openPlaces = 0;
         cramped = null;
+        // 1. The goal, as far as its members can hold the PG.
         foreach (PgMember member in Goals.GoalOf(pg))
         {
+            // 2. Its place stays empty. The goal brings it back once the PG's log no longer names the lost replica.
             if (HasLost(pg, member)) { continue; }
-            bool lacks = room.Lacks(pg, member, next) || IsOutgrown(pg, member, room);
-            if (lacks) { (cramped, open) = (member.Osd, open + 1); }
+            bool lacksRoom = room.Lacks(pg, member, next) || IsOutgrown(pg, member, room);
+            if (lacksRoom)
+            {
+                cramped = member.Osd;
+                openPlaces++;
+            }
             else { next.Add(member); }
         }
-        for (; open > 0 && FindStandIn(pg, room, next) is { } other; open--) { next.Add(other); }
+
+        // 3. and 4. Stand-ins for the members without room, and for those that no copy reaches.
+        while (openPlaces > 0 && FindStandIn(pg, room, next) is { } standIn)
+        {
+            next.Add(standIn);
+            openPlaces--;
+        }
         ReplaceBlocked(pg, room, next);
-        // Newcomers become voters together. While replicas are missing, a newcomer that cannot receive data must not
-        // keep the others from voting.
-        List<PgMember> there = next.FindAll(member => PgMembership.Contains(pg.Voters, member) || TakesIn(pg, member));
-        if (there.Count > CountLasting(pg)) { return there; }
-        // Lack of room removes no voter, not even one that is gone: its OSD may come back.
-        if (open > 0) { next = new List<PgMember>(pg.Voters).FindAll(voter => !HasLost(pg, voter)); }
-        if (next is [PgMember only] && FindSecondCopy(pg, only) is { } second) { next.Add(second); }
-        if (open > 0 && next is [PgMember keeper] && FindFormerCopy(pg, room, keeper) is { } old) { next.Add(old); }
+
+        // 5. The newcomers of a target get their votes together. So one that is down, full or stalled would keep the
+        // others from voting. It is left out if the rest gives the PG more voters than it has.
+        List<PgMember> able = next.FindAll(member => PgMembership.Contains(pg.Voters, member) || TakesIn(pg, member));
+        if (able.Count > CountLasting(pg)) { return able; }
+
+        // 6. Lack of room removes no voter, not even one that is gone: its OSD may come back.
+        bool hasOpenPlace = openPlaces > 0;
+        if (hasOpenPlace) { next = [.. pg.Voters.Where(voter => !HasLost(pg, voter))]; }
+
+        // 7. An old copy is better than none. One that has left already comes back only if no OSD has room.
+        if (next is [PgMember only] && ReplicasNeeded(pg) == 2)
+        {
+            PgMember? second = FindSecondCopy(pg, only);
+            if (second is null && hasOpenPlace) { second = FindFormerCopy(pg, room, only); }
+            if (second is { } copy) { next.Add(copy); }
+        }
+
+        // A target is never empty. If no member is left, the present one stays.
         return next.Count > 0 ? next : [.. pg.Members];
     }
 
-    /// <summary>Finds the replica that a pair has left behind. It stays a member while no OSD can replace it, and so
-    /// gets only the changes when it returns.</summary>
-    private PgMember? FindSecondCopy(PgInfo pg, PgMember only) => ReplicasNeeded(pg) != 2 ? null
-        : FindBeside(pg, [only], pg.Members,
-            (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member));
+    /// <summary>Finds the replica that a pair has left behind, or its other voter. It stays a member while no OSD can
+    /// replace it, and so gets only the changes when it returns.</summary>
+    private PgMember? FindSecondCopy(PgInfo pg, PgMember only) => FindBeside(pg, [only], pg.Members,
+        (member, _) => pg.IsLeftBehind(member) || PgMembership.Contains(pg.Voters, member));
 
     /// <summary>Finds a pair's older copy that is a member no more, but is still there and can catch up.</summary>
-    private PgMember? FindFormerCopy(PgInfo pg, CopyRoom room, PgMember only) => ReplicasNeeded(pg) != 2 ? null
-        : FindBeside(pg, [only], pg.SecondCopy is { } left ? [left] : [],
-            (member, osd) => facts.StatOf(pg, member) is { Role: not PgRole.Lost } && TakesIn(pg, member)
-                && !Progress.HasStalled(osd.Id) && (pg.IsTarget(member) || room.CanCatchUp(pg, member)));
+    private PgMember? FindFormerCopy(PgInfo pg, CopyRoom room, PgMember only)
+    {
+        return pg.SecondCopy is { } former ? FindBeside(pg, [only], [former], CanCatchUp) : null;
+
+        bool CanCatchUp(PgMember member, OsdInfo osd)
+        {
+            // A deleted copy would be a newcomer that escapes the limits of space.
+            if (facts.StatOf(pg, member) is not { Role: not PgRole.Lost }) { return false; }
+            if (!TakesIn(pg, member) || Progress.HasStalled(osd.Id)) { return false; }
+            // A backfill that cannot finish would fill the OSD, and leave the PG without its complete older copy.
+            return pg.IsTarget(member) || room.CanCatchUp(pg, member);
+        }
+    }
 
     /// <summary>Puts off all replacements but one. Newcomers that are a majority of a target would stop the PG if they
     /// were lost during the change. Those that fill empty places stay together.</summary>
@@ -165,39 +242,53 @@ internal sealed partial class PgPlanner
     {
         while (next.FindAll(member => !PgMembership.Contains(pg.Voters, member)) is { Count: > 1 } newcomers)
         {
-            (int Rank, PgMember Newcomer, PgMember Voter) best = (-1, default, default);
-            foreach (PgMember voter in pg.Voters)
-            {
-                if (PgMembership.Contains(next, voter) || IsGone(pg, voter)) { continue; }
-                foreach (PgMember newcomer in newcomers)
-                {
-                    // Failure domains stay apart, sound voters stay longest, and a copy that runs goes on.
-                    List<PgMember> others = next.FindAll(member => member != newcomer);
-                    int rank = (FindBeside(pg, others, [voter], static (_, _) => true) is null ? 0 : 8)
-                        + (TakesIn(pg, newcomer) ? 0 : 4)
-                        + (facts.IsUp(voter) && !IsOutgrown(pg, voter, room) ? 2 : 0)
-                        + (pg.IsTarget(newcomer) ? 0 : 1);
-                    if (rank > best.Rank) { best = (rank, newcomer, voter); }
-                }
-            }
-            if (best.Rank < 0) { break; }
-            next[next.IndexOf(best.Newcomer)] = best.Voter;
+            if (ChooseToPutOff(pg, room, next, newcomers) is not { } putOff) { break; }
+            next[next.IndexOf(putOff.Newcomer)] = putOff.Voter;
         }
         return next;
     }
 
-    /// <summary>Puts other OSDs in the places of members that no copy reaches. A move that only balances the load
-    /// goes on waiting, and so finds out when the OSD is reached again.</summary>
+    /// <summary>Chooses a newcomer that waits, and a leaving voter that keeps its place meanwhile.</summary>
+    /// <returns>Null if no leaving voter could stay.</returns>
+    private (PgMember Newcomer, PgMember Voter)? ChooseToPutOff(PgInfo pg, CopyRoom room, List<PgMember> next,
+        List<PgMember> newcomers)
+    {
+        (PgMember Newcomer, PgMember Voter)? best = null;
+        (bool, bool, bool, bool) bestRank = default;
+        foreach (PgMember voter in pg.Voters)
+        {
+            if (PgMembership.Contains(next, voter) || IsGone(pg, voter)) { continue; }
+            foreach (PgMember newcomer in newcomers)
+            {
+                List<PgMember> others = next.FindAll(member => member != newcomer);
+                bool keepsDomainsApart = FindBeside(pg, others, [voter], static (_, _) => true) is not null;
+                bool newcomerCannotReceive = !TakesIn(pg, newcomer);
+                bool voterIsHealthy = facts.IsUp(voter) && !IsOutgrown(pg, voter, room);
+                bool backfillHasNotBegun = !pg.IsTarget(newcomer);
+                // Tuples compare from the left, so the first reason counts most.
+                var rank = (keepsDomainsApart, newcomerCannotReceive, voterIsHealthy, backfillHasNotBegun);
+                if (best is null || rank.CompareTo(bestRank) > 0)
+                {
+                    best = (newcomer, voter);
+                    bestRank = rank;
+                }
+            }
+        }
+        return best;
+    }
+
+    /// <summary>Puts other OSDs in the places of members that no copy reaches.</summary>
     private void ReplaceBlocked(PgInfo pg, CopyRoom room, List<PgMember> next)
     {
         for (int i = 0; i < next.Count; i++)
         {
             PgMember member = next[i];
-            if (IsBlocked(pg, member) && FindStandIn(pg, room, next.FindAll(one => one != member)) is { } other
-                && (LacksReplica(pg) || !PgMembership.Contains(pg.Voters, other)))
-            {
-                next[i] = other;
-            }
+            if (!IsBlocked(pg, member)) { continue; }
+            if (FindStandIn(pg, room, next.FindAll(one => one != member)) is not { } standIn) { continue; }
+            // A move that only balances the load is not called off. It goes on waiting, and so finds out when the OSD
+            // is reached again.
+            bool wouldCallMoveOff = !LacksReplica(pg) && PgMembership.Contains(pg.Voters, standIn);
+            if (!wouldCallMoveOff) { next[i] = standIn; }
         }
     }
 
@@ -205,11 +296,15 @@ internal sealed partial class PgPlanner
     private bool IsBlocked(PgInfo pg, PgMember member) => Progress.IsBlocked(member.Osd)
         && (!PgMembership.Contains(pg.Voters, member) || WaitsForConnection(pg, member));
 
-    /// <summary>A voter stays if its own leader reaches it: its copy may be nearly done.</summary>
-    private bool WaitsForConnection(PgInfo pg, PgMember voter) =>
-        Progress.LackOf(facts.LeaderStat(pg, out OsdId leader), voter) is not null
-        && facts.TryGetReport(leader, out OsdReport? report) && report!.SilentPeers.Contains(voter.Osd.Value);
+    /// <summary>True if the voter needs a copy, and its own leader does not reach it. Any other voter stays, even on a
+    /// blocked OSD: its copy may be nearly done.</summary>
+    private bool WaitsForConnection(PgInfo pg, PgMember voter)
+    {
+        if (Progress.LackOf(facts.LeaderStat(pg, out OsdId leader), voter) is null) { return false; }
+        return facts.TryGetReport(leader, out OsdReport? report) && report!.SilentPeers.Contains(voter.Osd.Value);
+    }
 
+    /// <summary>True if a member needs a copy that does not fit there, or cannot get there.</summary>
     private bool HasHopelessMember(PgInfo pg, CopyRoom room)
     {
         for (int i = 0; i < pg.Members.Count; i++)
@@ -219,26 +314,43 @@ internal sealed partial class PgPlanner
         return false;
     }
 
-    /// <summary>True if a voter needs a state transfer, and the PG no longer fits there.</summary>
-    private bool IsOutgrown(PgInfo pg, PgMember member, CopyRoom room) =>
-        Progress.HasLackingVoters && Progress.LackOf(facts.LeaderStat(pg), member) is not null
-        && (PgMembership.Contains(pg.Voters, member) || pg.IsLeftBehind(member)) && facts.BytesTo(pg, member) > 0
-        && Map.TryGetOsd(member.Osd, out OsdInfo? osd) && room.CannotGoOn(pg, member, osd);
+    /// <summary>True if a voter that was away needs a state transfer, and the PG no longer fits there. The replica that
+    /// a pair has left behind counts as such a voter.</summary>
+    private bool IsOutgrown(PgInfo pg, PgMember member, CopyRoom room)
+    {
+        if (!Progress.HasLackingVoters) { return false; } // the usual case, which needs no look at a report
+        if (Progress.LackOf(facts.LeaderStat(pg), member) is null) { return false; }
+        if (!PgMembership.Contains(pg.Voters, member) && !pg.IsLeftBehind(member)) { return false; }
+        if (facts.BytesTo(pg, member) <= 0) { return false; }
+        return Map.TryGetOsd(member.Osd, out OsdInfo? osd) && room.CannotGoOn(pg, member, osd);
+    }
 
-    /// <summary>Finds a member for the place of a newcomer without room. A voter that may stay costs no copy. Then
-    /// comes an OSD that is being filled already, then any with room, and last a voter that should leave.</summary>
+    /// <summary>Finds a member for an open place beside <paramref name="next"/>.</summary>
     private PgMember? FindStandIn(PgInfo pg, CopyRoom room, List<PgMember> next)
     {
-        return FindBeside(pg, next, pg.Voters,
-                (voter, osd) => PlannerInput.IsPlaceable(osd) && !IsOutgrown(pg, voter, room) && !IsBlocked(pg, voter))
-            ?? FindBeside(pg, next, pg.Members,
-                (member, osd) => PlannerInput.IsPlaceable(osd) && TakesIn(pg, member) && !room.Lacks(pg, member, next)
-                    && !IsOutgrown(pg, member, room) && !IsBlocked(pg, member))
-            ?? room.Choose(pg, next, CanBegin, out _)
-            ?? FindBeside(pg, next, pg.Voters, (_, osd) => osd.Up);
+        // A voter that may stay costs no copy.
+        if (FindBeside(pg, next, pg.Voters, MayStay) is { } voter) { return voter; }
+        // A newcomer of the present target has a part of its copy already.
+        if (FindBeside(pg, next, pg.Members, MayGoOn) is { } newcomer) { return newcomer; }
+        if (room.Choose(pg, next, MayBegin, out _) is { } other) { return other; }
+        // A voter that should leave is better than none.
+        return FindBeside(pg, next, pg.Voters, static (_, osd) => osd.Up);
 
-        bool CanBegin(OsdInfo osd) => osd.Up && room.Knows(osd.Id) && !pg.Has(osd.Id) && !Progress.HasStalled(osd.Id)
-            && !Progress.IsBlocked(osd.Id);
+        bool MayStay(PgMember member, OsdInfo osd) =>
+            PlannerInput.IsPlaceable(osd) && !IsOutgrown(pg, member, room) && !IsBlocked(pg, member);
+
+        bool MayGoOn(PgMember member, OsdInfo osd)
+        {
+            if (!PlannerInput.IsPlaceable(osd) || !TakesIn(pg, member)) { return false; }
+            bool hasRoom = !room.Lacks(pg, member, next) && !IsOutgrown(pg, member, room);
+            return hasRoom && !IsBlocked(pg, member);
+        }
+
+        bool MayBegin(OsdInfo osd)
+        {
+            if (!osd.Up || !room.Knows(osd.Id) || pg.Has(osd.Id)) { return false; }
+            return !Progress.HasStalled(osd.Id) && !Progress.IsBlocked(osd.Id);
+        }
     }
 
     /// <summary>Finds a suitable one of <paramref name="members"/> that has its replica, in a failure domain without a
@@ -257,11 +369,10 @@ internal sealed partial class PgPlanner
         }
         foreach (PgMember member in members)
         {
-            if (Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Device == member.Device && !HasLost(pg, member)
-                && !domains.Contains(PlannerInput.DomainOf(osd, pool.FailureDomain)) && suits(member, osd))
-            {
-                return member;
-            }
+            if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd)) { continue; }
+            bool hasReplica = osd.Device == member.Device && !HasLost(pg, member);
+            if (!hasReplica || domains.Contains(PlannerInput.DomainOf(osd, pool.FailureDomain))) { continue; }
+            if (suits(member, osd)) { return member; }
         }
         return null;
     }
@@ -287,11 +398,8 @@ internal sealed partial class PgPlanner
         if (WaitsForRoom(pg, room) || WaitsForOneThatIsDown(pg) || WaitsOnOneCopy(pg)) { return true; }
         foreach (PgMember member in pg.Members)
         {
-            if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || !osd.In || osd.Weight == 0 || HasLost(pg, member))
-            {
-                return true;
-            }
-            if (Progress.IsStalled(pg, member)) { return true; }
+            bool mayHoldPgs = Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.In && osd.Weight > 0;
+            if (!mayHoldPgs || HasLost(pg, member) || Progress.IsStalled(pg, member)) { return true; }
             if (pg.IsLeftBehind(member) && IsOutgrown(pg, member, room)) { return true; }
         }
         return false;
@@ -299,27 +407,36 @@ internal sealed partial class PgPlanner
 
     /// <summary>True if a PG that should have more has one voter, and all its other members are down. The replica that
     /// a pair has left behind is such a member.</summary>
-    private bool WaitsOnOneCopy(PgInfo pg) =>
-        pg.Voters is [PgMember only] && Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pool.Replicas > 1
-        && !pg.Members.Any(member => member != only && facts.IsUp(member))
-        && !Sabotage.Is(SabotageKind.SingleCopyHeldBack);
+    private bool WaitsOnOneCopy(PgInfo pg)
+    {
+        if (Sabotage.Is(SabotageKind.SingleCopyHeldBack)) { return false; }
+        if (pg.Voters is not [PgMember only]) { return false; }
+        bool shouldHaveMore = Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) && pool.Replicas > 1;
+        return shouldHaveMore && !pg.Members.Any(member => member != only && facts.IsUp(member));
+    }
 
     /// <summary>True if replicas are missing, and a newcomer that is down keeps a complete one from voting. As long as
     /// no newcomer is complete, the one that is down may return and continue.</summary>
     private bool WaitsForOneThatIsDown(PgInfo pg)
     {
         if (pg.Reported is not { } reported || CountLasting(pg) >= pg.Members.Count) { return false; }
-        (bool isOneDown, bool isOneReady) = (false, false);
+        bool isOneDown = false;
+        bool isOneComplete = false;
         foreach (PgMember member in pg.Members)
         {
             if (PgMembership.Contains(reported.Voters, member)) { continue; }
-            isOneDown |= !facts.IsUp(member);
-            // A learner that has the log entry naming it also has everything committed before that entry.
-            isOneReady |= facts.IsUp(member) && PgMembership.Contains(reported.Learners, member)
-                && facts.StatOf(pg, member) is { Role: PgRole.Follower, Durable: true } stat
-                && stat.ConfigIndex >= reported.Index;
+            if (!facts.IsUp(member)) { isOneDown = true; }
+            else if (IsCompleteLearner(pg, member, reported)) { isOneComplete = true; }
         }
-        return isOneDown && isOneReady;
+        return isOneDown && isOneComplete;
+    }
+
+    private bool IsCompleteLearner(PgInfo pg, PgMember member, PgMembership reported)
+    {
+        if (!PgMembership.Contains(reported.Learners, member)) { return false; }
+        // A learner that has the log entry naming it also has everything committed before that entry.
+        return facts.StatOf(pg, member) is { Role: PgRole.Follower, Durable: true } stat
+            && stat.ConfigIndex >= reported.Index;
     }
 
     /// <summary>True if the PG is moving to an OSD that no longer has the room.</summary>
@@ -349,26 +466,41 @@ internal sealed partial class PgPlanner
     /// <summary>True until a missing replica has been copied, and votes.</summary>
     private bool LacksReplica(PgInfo pg) => CountLasting(pg) < ReplicasNeeded(pg);
 
-    private int ReplicasNeeded(PgInfo pg) => !Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool) ? 0
-        : pool.GrowsFrom > 0 ? pool.GrowsFrom : pool.Replicas;
+    /// <summary>Returns the number of replicas below which the PG is degraded. While a pool gets more replicas, that is
+    /// still the old number.</summary>
+    private int ReplicasNeeded(PgInfo pg)
+    {
+        if (!Map.TryGetPool(pg.Id.Pool, out PoolInfo? pool)) { return 0; }
+        return pool.GrowsFrom > 0 ? pool.GrowsFrom : pool.Replicas;
+    }
 
     /// <summary>Counts the voters that are up or may come back.</summary>
     private int CountLasting(PgInfo pg)
     {
         int lasting = 0;
-        for (int i = 0; i < pg.Voters.Count; i++) { lasting += IsGone(pg, pg.Voters[i]) ? 0 : 1; }
+        for (int i = 0; i < pg.Voters.Count; i++)
+        {
+            if (!IsGone(pg, pg.Voters[i])) { lasting++; }
+        }
         return lasting;
     }
 
     /// <summary>True if the PG no longer waits for the member: its OSD was removed, is both down and out, has another
     /// device, or has lost the replica.</summary>
-    private bool IsGone(PgInfo pg, PgMember member) =>
-        !Map.TryGetOsd(member.Osd, out OsdInfo? osd) || osd.Device != member.Device
-        || (!osd.Up && !osd.In) || HasLost(pg, member);
+    private bool IsGone(PgInfo pg, PgMember member)
+    {
+        if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || osd.Device != member.Device) { return true; }
+        bool isDownAndOut = !osd.Up && !osd.In;
+        return isDownAndOut || HasLost(pg, member);
+    }
 
     /// <summary>True if the PG's log names the member, but its OSD reports that its device has no replica. (A damaged
     /// log is another case: the leader supplies the replica again, and it stays in the group.)</summary>
-    private bool HasLost(PgInfo pg, PgMember member) => facts.RoleOf(pg, member) is PgRole.Lost
-        && pg.IsReported(member) && facts.StatOf(pg, member) is { Durable: false } stat
-        && stat.Commit == (pg.Reported?.Index ?? 0);
+    private bool HasLost(PgInfo pg, PgMember member)
+    {
+        if (facts.RoleOf(pg, member) is not PgRole.Lost || !pg.IsReported(member)) { return false; }
+        // In such a report, Commit is the index of the configuration that the OSD has judged by. A report about another
+        // configuration says nothing of the present one.
+        return facts.StatOf(pg, member) is { Durable: false } stat && stat.Commit == (pg.Reported?.Index ?? 0);
+    }
 }

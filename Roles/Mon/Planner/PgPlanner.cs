@@ -16,8 +16,8 @@ namespace Fastblock.Roles.Mon.Planner;
 /// (<see cref="PgGoals"/>) follows from the map alone. A PG's target changes only while few recoveries run on each OSD,
 /// and the PG itself moves to its target. No state is kept between steps. Each starts from the map and the reports, so
 /// any monitor can continue where another one stopped.
-/// <para>This class changes records of PGs, never those of OSDs or images. Files: Targets (the next step of each PG),
-/// Room (space and number of copies), Leaders.</para>
+/// <para>This class changes records of PGs, never those of OSDs or images. Files: Targets (the next target of a PG),
+/// Steps (when it gets that), Room (space and number of copies), Leaders.</para>
 /// </summary>
 internal sealed partial class PgPlanner(MonFacts facts)
 {
@@ -51,11 +51,8 @@ internal sealed partial class PgPlanner(MonFacts facts)
         foreach (PgInfo pg in Map.Pgs)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (pg.Recovery is not { IsPending: true, From: { } from } recovery
-                || facts.StatOf(pg, from) is not { Durable: true })
-            {
-                continue;
-            }
+            if (pg.Recovery is not { IsPending: true, From: { } from } recovery) { continue; }
+            if (facts.StatOf(pg, from) is not { Durable: true }) { continue; }
             changes.Put(pg with { Recovery = recovery with { IsPending = false, Left = [] } });
             if (--left == 0) { return; }
         }
@@ -70,6 +67,7 @@ internal sealed partial class PgPlanner(MonFacts facts)
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             if (pg.State is not PgState.Active || ReportedMembership(pg) is not { } record) { continue; }
             if (!PgMembership.TryRead(record, out PgMembership reported)) { continue; }
+            // An unconfirmed configuration may be a move that the group never made, so any report replaces it.
             if (!IsNewer(reported, pg) && !pg.IsUnconfirmed) { continue; }
             changes.Put(pg with { Reported = reported with { IsUnconfirmed = false } });
             if (--left == 0) { return; }
@@ -84,11 +82,10 @@ internal sealed partial class PgPlanner(MonFacts facts)
         PgMembershipRecord? newest = null;
         foreach (PgMember member in pg.Holders)
         {
-            if (facts.StatOf(pg, member) is { Role: PgRole.Follower, Membership: { } record }
-                && (newest is null || record.Index > newest.Index) && (!pg.IsUnconfirmed || facts.IsUp(member)))
-            {
-                newest = record;
-            }
+            if (facts.StatOf(pg, member) is not { Role: PgRole.Follower, Membership: { } record }) { continue; }
+            // After 'mon recover', only a follower that is up confirms the members.
+            if (pg.IsUnconfirmed && !facts.IsUp(member)) { continue; }
+            if (newest is null || record.Index > newest.Index) { newest = record; }
         }
         return newest;
     }
@@ -102,12 +99,11 @@ internal sealed partial class PgPlanner(MonFacts facts)
         {
             foreach ((ulong id, PgStat stat) in report.Moved)
             {
-                if (!Map.TryGetPg(new PgId(id), out PgInfo? pg) || pg.State is not PgState.Active
-                    || stat.Incarnation != pg.Incarnation || facts.LeaderStat(pg) is not null
-                    || !PgMembership.TryRead(stat.Membership, out PgMembership reported) || !IsNewer(reported, pg))
-                {
-                    continue;
-                }
+                if (!Map.TryGetPg(new PgId(id), out PgInfo? pg) || pg.State is not PgState.Active) { continue; }
+                if (stat.Incarnation != pg.Incarnation) { continue; }
+                if (facts.LeaderStat(pg) is not null) { continue; } // a leader reports the members itself
+                if (!PgMembership.TryRead(stat.Membership, out PgMembership reported)) { continue; }
+                if (!IsNewer(reported, pg)) { continue; }
                 Reached.Mark("mon: a PG is found on OSDs that the map does not name");
                 changes.Put(pg with { Reported = reported with { IsUnconfirmed = true } });
                 if (changes.Entries.Count >= MonLimits.PgsPerTransaction) { return; }
@@ -132,19 +128,9 @@ internal sealed partial class PgPlanner(MonFacts facts)
         {
             foreach ((ulong id, ulong index) in report.Strangers)
             {
-                if (!Map.TryGetPg(new PgId(id), out PgInfo? pg) || pg.State is not PgState.Active
-                    || settled.Contains(id))
-                {
-                    continue;
-                }
-                ulong known = pg.Reported?.Index ?? 0;
-                if (index <= known || facts.LeaderStat(pg) is not { } leader) { continue; }
-                // An idle PG never reaches the index.
-                bool isLater = leader.SettledCommit > known && leader.Term > (pg.Reported?.Term ?? 0);
-                bool isDecided = (isLater || leader.SettledCommit >= index) && leader.ConfigIndex <= known
-                    && leader.SettledCommit <= RaftLimits.MaxNumber
-                    && leader.Term <= RaftLimits.MaxNumber;
-                if (!isDecided) { continue; }
+                if (!Map.TryGetPg(new PgId(id), out PgInfo? pg) || pg.State is not PgState.Active) { continue; }
+                if (settled.Contains(id) || index <= (pg.Reported?.Index ?? 0)) { continue; }
+                if (facts.LeaderStat(pg) is not { } leader || !ProvesVoid(leader, pg, index)) { continue; }
                 Reached.Mark("mon: a configuration that came to nothing is told");
                 _ = settled.Add(id);
                 PgMembership reported = pg.Reported ?? new PgMembership(0, 0) { Voters = pg.Members };
@@ -152,5 +138,18 @@ internal sealed partial class PgPlanner(MonFacts facts)
                 if (settled.Count == MonLimits.PgsPerTransaction) { return; }
             }
         }
+    }
+
+    /// <summary>True if the leader's report shows that the configuration at this index was never committed.</summary>
+    private static bool ProvesVoid(PgStat leader, PgInfo pg, ulong index)
+    {
+        // These numbers will go into the map.
+        if (leader.SettledCommit > RaftLimits.MaxNumber || leader.Term > RaftLimits.MaxNumber) { return false; }
+        ulong known = pg.Reported?.Index ?? 0;
+        bool hasNewerConfiguration = leader.ConfigIndex > known;
+        if (hasNewerConfiguration) { return false; }
+        // An idle PG never reaches the index, but a commit in a later term proves as much.
+        bool hasCommittedInLaterTerm = leader.SettledCommit > known && leader.Term > (pg.Reported?.Term ?? 0);
+        return hasCommittedInLaterTerm || leader.SettledCommit >= index;
     }
 }

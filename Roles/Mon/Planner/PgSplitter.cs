@@ -41,9 +41,12 @@ internal sealed class PgSplitter(MonFacts facts)
     private WorkSteps Steps => facts.Steps;
 
     /// <summary>True if the PG's leader reaches all voters, and each has all data.</summary>
-    public static bool HasAllVoters(MonFacts facts, PgInfo pg) => facts.LeaderStat(pg) is { } leader
-        && pg.Voters.All(voter => facts.IsUp(voter) && leader.MembersSeen.Contains(voter.Osd.Value)
-            && IsComplete(facts.StatOf(pg, voter)));
+    public static bool HasAllVoters(MonFacts facts, PgInfo pg)
+    {
+        if (facts.LeaderStat(pg) is not { } leader) { return false; }
+        return pg.Voters.All(voter =>
+            facts.IsUp(voter) && leader.MembersSeen.Contains(voter.Osd.Value) && IsComplete(facts.StatOf(pg, voter)));
+    }
 
     public static bool IsComplete(PgStat? replica) =>
         replica is { Durable: true, Role: not (PgRole.Lost or PgRole.CatchingUp) };
@@ -54,8 +57,8 @@ internal sealed class PgSplitter(MonFacts facts)
         List<string> lines = [];
         foreach ((uint id, Progress progress) in _pools)
         {
-            if (nowNanos - Math.Max(progress.BegunNanos, facts.SinceNanos) >= WaitingNanos
-                && progress.Obstacle is { } why && Map.TryGetPool(new PoolId(id), out PoolInfo? pool))
+            if (nowNanos - Math.Max(progress.BegunNanos, facts.SinceNanos) < WaitingNanos) { continue; }
+            if (progress.Obstacle is { } why && Map.TryGetPool(new PoolId(id), out PoolInfo? pool))
             {
                 lines.Add($"pool {pool.Name} has {Map.CountPgs(pool.Id)} of {pool.WantedPgCount} PGs: {why}");
             }
@@ -72,10 +75,11 @@ internal sealed class PgSplitter(MonFacts facts)
         _forking.Clear();
         foreach (PoolInfo pool in Map.Pools.Where(pool => pool.IsSplitting))
         {
-            Progress progress = _pools[pool.Id.Value] =
-                before.GetValueOrDefault(pool.Id.Value) ?? new Progress { BegunNanos = nowNanos };
+            Progress progress = before.GetValueOrDefault(pool.Id.Value) ?? new Progress { BegunNanos = nowNanos };
+            _pools[pool.Id.Value] = progress;
             await SurveyAsync(pool, progress, nowNanos);
         }
+        // Pools share the shards, so the running splits of all are counted before a new one begins.
         foreach (PoolInfo pool in Map.Pools.Where(pool => pool.IsSplitting))
         {
             Progress progress = _pools[pool.Id.Value];
@@ -90,6 +94,7 @@ internal sealed class PgSplitter(MonFacts facts)
         }
     }
 
+    /// <summary>Lists the PGs that have yet to split in this round, and counts those that are splitting.</summary>
     private async ReactorTask SurveyAsync(PoolInfo pool, Progress progress, long nowNanos)
     {
         progress.Unsplit.Clear();
@@ -97,7 +102,8 @@ internal sealed class PgSplitter(MonFacts facts)
         foreach (PgInfo pg in PlannerInput.PgsOf(Map, pool))
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
-            if (pool.RangeOf(pg).Depth > PgRange.DepthOf(pool.PgCount)) { continue; }
+            bool hasSplit = pool.RangeOf(pg).Depth > PgRange.DepthOf(pool.PgCount);
+            if (hasSplit) { continue; }
             if (Map.ForkingChildOf(pg) is not null)
             {
                 Take(pg);
@@ -108,20 +114,29 @@ internal sealed class PgSplitter(MonFacts facts)
         }
     }
 
-    /// <summary>A PG that only waits for a move is ready: its halves may fit where it does not.</summary>
-    private bool IsReady(PoolInfo pool, PgInfo pg) =>
-        pg is { State: PgState.Active, IsSettled: true, Recovery: not { IsPending: true } }
-        && pg.Voters.Count >= (pool.GrowsFrom > 0 ? pool.GrowsFrom : pool.Replicas)
-        && (pg.Diverged.Count == 0 || pg.Undecided(Map).Count == 0)
-        && facts.LeaderStat(pg) is { RepeatsFreeing: false } && HasAllVoters(facts, pg);
+    /// <summary>True if the PG is clean enough to split. It may be waiting for a move: its halves may fit where it does
+    /// not.</summary>
+    private bool IsReady(PoolInfo pool, PgInfo pg)
+    {
+        if (pg is not { State: PgState.Active, IsSettled: true, Recovery: not { IsPending: true } }) { return false; }
+        int needed = pool.GrowsFrom > 0 ? pool.GrowsFrom : pool.Replicas;
+        if (pg.Voters.Count < needed) { return false; }
+        if (pg.Diverged.Count > 0 && pg.Undecided(Map).Count > 0) { return false; }
+        return facts.LeaderStat(pg) is { RepeatsFreeing: false } && HasAllVoters(facts, pg);
+    }
 
-    /// <summary>Such a leader logs no split. A PG that waited for it could not move, and so make no room.</summary>
+    /// <summary>True if the leader's shard is too full to empty its log. It would never log the split, and a PG that
+    /// waits for its split cannot move away to make room.</summary>
     private bool IsLeaderClogged(PgInfo pg) => facts.LeaderStat(pg, out OsdId leader) is not null
         && facts.OsdReports.Of(leader).Records.ElementAtOrDefault(Map.ShardOf(pg, leader)) is { Clogged: true };
 
-    private bool MustYield(PoolInfo pool, Progress progress, long nowNanos) =>
-        facts.GatedPools.Has(pool.Id, nowNanos)
-        || (nowNanos - progress.ForkingNanos < FreeingNanos && Map.Freeing.Any(image => image.Pool == pool.Id));
+    /// <summary>True if the pool's splits pause for other work: a snapshot, or the freeing of images.</summary>
+    private bool MustYield(PoolInfo pool, Progress progress, long nowNanos)
+    {
+        if (facts.GatedPools.Has(pool.Id, nowNanos)) { return true; }
+        bool hasJustSplit = nowNanos - progress.ForkingNanos < FreeingNanos;
+        return hasJustSplit && Map.Freeing.Any(image => image.Pool == pool.Id);
+    }
 
     private async ReactorTask BeginAsync(MonChanges changes, PoolInfo pool, Progress progress, long nowNanos)
     {
@@ -150,6 +165,7 @@ internal sealed class PgSplitter(MonFacts facts)
             if (room is null)
             {
                 room = await SplitRoom.CountAsync(facts);
+                // The splits that are under way take their room first, up to the whole log.
                 foreach (PgInfo parent in _forking) { _ = room.Book(parent, 1, logBytes => logBytes); }
             }
             if (room.Book(pg, 1, RecordBudget.ForImages) is { } cramped)
@@ -160,7 +176,8 @@ internal sealed class PgSplitter(MonFacts facts)
             if (HasUnlisted(pool, pg)) { continue; }
             Take(pg);
             PgForks.Begin(changes, pool, pg, changes.Take(StoreKeys.NextIncarnation, first: 1));
-            progress.BegunNanos = progress.ForkingNanos = nowNanos; // it may end before the next survey
+            progress.BegunNanos = nowNanos;
+            progress.ForkingNanos = nowNanos; // the split may end before the next survey sees it
         }
     }
 
@@ -181,6 +198,7 @@ internal sealed class PgSplitter(MonFacts facts)
         return true;
     }
 
+    /// <summary>Counts a split as under way, on the shards of all its members.</summary>
     private void Take(PgInfo pg)
     {
         _forking.Add(pg);

@@ -49,8 +49,13 @@ internal sealed class PlacementTargets
     /// <summary>Counts the replicas that the OSDs already hold as if they had been distributed here.</summary>
     private void CarryHeld()
     {
-        (double held, double weight) = (0, 0);
-        foreach (PlacementOsd osd in _osds) { (held, weight) = (held + osd.Held, weight + osd.Weight); }
+        double held = 0;
+        double weight = 0;
+        foreach (PlacementOsd osd in _osds)
+        {
+            held += osd.Held;
+            weight += osd.Weight;
+        }
         for (int o = 0; o < _osds.Count; o++)
         {
             _osdCarry[o] = (held * _osds[o].Weight / weight) - _osds[o].Held;
@@ -120,6 +125,7 @@ internal sealed class PlacementTargets
             counts[o] += extra;
             _osdCarry[o] += fractions[o] - extra;
         }
+        Invariant.Require(Array.TrueForAll(left, count => count == 0));
         return counts;
     }
 
@@ -132,6 +138,7 @@ internal sealed class PlacementTargets
         UInt128 weight = 0;
         foreach (UInt128 w in _domainWeight) { weight += w; }
         UInt128 slots = (UInt128)(pgs * (long)replicas);
+        // A domain whose share exceeds one replica of each PG gets just that, which raises the shares of the others.
         bool again = true;
         while (again)
         {
@@ -147,7 +154,8 @@ internal sealed class PlacementTargets
         }
         for (int d = 0; d < DomainCount; d++)
         {
-            (numerator[d], denominator[d]) = full[d] ? ((UInt128)pgs, UInt128.One) : (slots * _domainWeight[d], weight);
+            numerator[d] = full[d] ? (UInt128)pgs : slots * _domainWeight[d];
+            denominator[d] = full[d] ? UInt128.One : weight;
         }
         return (numerator, denominator);
     }

@@ -61,7 +61,11 @@ internal static class PlannerInput
         {
             List<OsdId> target = [];
             List<OsdId> holding = [];
-            foreach (PgMember member in pg.Holders) { (pg.IsTarget(member) ? target : holding).Add(member.Osd); }
+            foreach (PgMember member in pg.Holders)
+            {
+                if (pg.IsTarget(member)) { target.Add(member.Osd); }
+                else { holding.Add(member.Osd); }
+            }
             input.Add(new RebalancePg(pg.Shard, target, holding));
         }
         return input;

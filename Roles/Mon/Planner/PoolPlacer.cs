@@ -71,7 +71,10 @@ internal static class PoolPlacer
                 chosen[r] = ChooseOsd(osdLeft, targets.DomainOf, domain, domainLeft[domain], prng);
                 osdLeft[chosen[r]]--;
             }
-            for (int d = 0; d < taken.Length; d++) { domainLeft[d] -= taken[d] ? 1 : 0; }
+            for (int d = 0; d < taken.Length; d++)
+            {
+                if (taken[d]) { domainLeft[d]--; }
+            }
             Array.Sort(chosen);
             members[pgs[i]] = chosen;
         }
@@ -83,7 +86,7 @@ internal static class PoolPlacer
         for (int d = 0; d < left.Length; d++)
         {
             if (taken[d]) { continue; }
-            if (left[d] == pgsLeft) { return d; }
+            if (left[d] == pgsLeft) { return d; } // it needs a replica of each PG that is left
             total += left[d];
         }
         int at = prng.Below(total);

@@ -1,14 +1,20 @@
 using System;
 using System.Collections.Generic;
+using Fastblock.Native.Base;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Mon.Planner;
 
 /// <summary>Final places of the PGs of one pool, with the pool and the PGs that they were computed for. The plan stays
-/// valid while it is carried out, in any order. It is made again only if something else has changed.</summary>
+/// valid while it is carried out, in any order. It is made again only if something else has changed.
+///
+/// Invariant: each PG that the plan has seen has a goal, and has a move exactly while its target differs from a goal
+/// that is not empty.</summary>
 internal sealed class PoolPlan
 {
     private readonly PoolInfo _pool;
+
+    // By the number of the PG: its last record, its goal, and the same goal while it has to move.
     private readonly PgInfo?[] _seen;
     private readonly PgMember[][] _goals;
     private readonly PgMember[]?[] _moves;
@@ -17,8 +23,10 @@ internal sealed class PoolPlan
     /// <param name="goals">Final members of each PG; an empty list = it stays where it is.</param>
     public PoolPlan(PoolInfo pool, bool isCramped, IReadOnlyList<PgInfo> pgs, PgMember[][] goals)
     {
+        Invariant.Require(goals.Length == pgs.Count);
         _pool = pool;
         IsCramped = isCramped;
+        // The second half is for the children of the pool's next splits.
         _seen = new PgInfo[pgs.Count == 0 ? 0 : uint.Max(2 * (uint)pool.PgCount, pgs[^1].Id.Number + 1)];
         _goals = new PgMember[_seen.Length][];
         _moves = new PgMember[_seen.Length][];
@@ -43,11 +51,10 @@ internal sealed class PoolPlan
             if (ReferenceEquals(pgs[n], _seen[n])) { continue; }
             // A new child shares the goal of its parent, so a split changes no share of an OSD.
             int from = _seen[n] is null ? n % pool.PgCount : n;
-            if (pgs[n] is not { } pg || _seen[from] is not { } before || !IsStep(before, pg, _goals[from]))
-            {
-                return false;
-            }
-            AreLeadersSpread &= pg.Depth > before.Depth || from != n || before.State is PgState.Forking;
+            if (pgs[n] is not { } pg || _seen[from] is not { } before) { return false; }
+            if (!IsStep(before, pg, _goals[from])) { return false; }
+            bool isPartOfSplit = pg.Depth > before.Depth || from != n || before.State is PgState.Forking;
+            if (!isPartOfSplit) { AreLeadersSpread = false; }
             Note(pg, _goals[from]);
         }
         return true;
@@ -59,7 +66,8 @@ internal sealed class PoolPlan
     private void Note(PgInfo pg, PgMember[] goal)
     {
         uint n = pg.Id.Number;
-        (_seen[n], _goals[n]) = (pg, goal);
+        _seen[n] = pg;
+        _goals[n] = goal;
         _moves[n] = goal.Length > 0 && !PgMembership.IsSameSet(goal, pg.Members) ? goal : null;
     }
 

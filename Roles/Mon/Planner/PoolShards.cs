@@ -11,7 +11,11 @@ internal sealed class PoolShards
 {
     private readonly int[][] _rows;
 
-    private PoolShards(int[][] rows, int most) => (_rows, Most) = (rows, most);
+    private PoolShards(int[][] rows, int most)
+    {
+        _rows = rows;
+        Most = most;
+    }
 
     /// <summary>Number of shards of the OSD with the most.</summary>
     public int Most { get; }
@@ -41,9 +45,11 @@ internal sealed class PoolShards
             (int, int) kind = (deals.PgCountOf(id), shards);
             if (!known.TryGetValue(kind, out int[]? row))
             {
-                known.Add(kind, row = [.. pgs.ConvertAll(pg => deals.ShardOf(pg.Id, id, shards))]);
+                row = [.. pgs.ConvertAll(pg => deals.ShardOf(pg.Id, id, shards))];
+                known.Add(kind, row);
             }
-            (rows[o], most) = (row, Math.Max(most, shards));
+            rows[o] = row;
+            most = Math.Max(most, shards);
         }
         return new PoolShards(rows, most);
     }

@@ -150,11 +150,16 @@ internal sealed partial class RebalanceFlow
     /// <returns>False if the node has fewer edges.</returns>
     private bool TryGetEdge(int node, int edge, out int next, out long cost)
     {
-        (next, cost) = (-1, 0);
+        next = -1;
+        cost = 0;
         if (node < _firstSlot)
         {
             if (edge >= _osds.Count) { return false; }
-            if (!Uses(node, _domainOf[edge])) { (next, cost) = (PlaceOf(node, edge), Cost(node, edge)); }
+            if (!Uses(node, _domainOf[edge]))
+            {
+                next = PlaceOf(node, edge);
+                cost = Cost(node, edge);
+            }
             return true;
         }
         if (node < _firstPlace) { return TryGetSlotEdge(node - _firstSlot, edge, out next, out cost); }
@@ -165,7 +170,10 @@ internal sealed partial class RebalanceFlow
             if (edge == 0) { next = Up(node, _firstOsd + osd); }
             else if (edge <= slots.Count)
             {
-                (next, cost) = (_firstSlot + slots[edge - 1], -Cost(slots[edge - 1] / _replicas, osd));
+                // This edge takes a replica back, and so returns its cost.
+                int slot = slots[edge - 1];
+                next = _firstSlot + slot;
+                cost = -Cost(slot / _replicas, osd);
             }
             return edge <= slots.Count;
         }
@@ -190,7 +198,8 @@ internal sealed partial class RebalanceFlow
 
     private bool TryGetSlotEdge(int slot, int edge, out int next, out long cost)
     {
-        (next, cost) = (-1, 0);
+        next = -1;
+        cost = 0;
         int filled = _slots[slot];
         if (filled < 0) { return false; }
         int pg = slot / _replicas;
@@ -198,7 +207,8 @@ internal sealed partial class RebalanceFlow
         if (edge == 0) { next = pg; }
         else if (edge <= osds.Length && osds[edge - 1] != filled)
         {
-            (next, cost) = (PlaceOf(pg, osds[edge - 1]), Cost(pg, osds[edge - 1]));
+            next = PlaceOf(pg, osds[edge - 1]);
+            cost = Cost(pg, osds[edge - 1]);
         }
         return edge <= osds.Length;
     }
@@ -207,6 +217,7 @@ internal sealed partial class RebalanceFlow
 
     private int Down(int below) => _flow[below] > _bounds[below].Low ? below : -1;
 
+    /// <summary>Moves one unit along an edge of a path.</summary>
     private void Take(int from, int to)
     {
         if (from < _firstSlot)
@@ -216,11 +227,13 @@ internal sealed partial class RebalanceFlow
             // the slot stands for another domain now, and is on no path until distances are computed again
             _distance[_firstSlot + slot] = Far;
         }
-        else if (from < _firstPlace)
+        else if (from < _firstPlace && to < _firstSlot)
         {
-            Fill(from - _firstSlot, to < _firstSlot ? -1 : (to - _firstPlace) / _shards);
-            if (to < _firstSlot) { _distance[from] = Far; }
+            // From a slot back to its PG: the slot becomes free.
+            Fill(from - _firstSlot, osd: -1);
+            _distance[from] = Far;
         }
+        else if (from < _firstPlace) { Fill(from - _firstSlot, (to - _firstPlace) / _shards); }
         else if (to < _firstPlace) { } // the step from the slot onwards takes it away from the place
         else if (from < to) { _flow[from]++; }
         else { _flow[to]--; }

@@ -17,6 +17,7 @@ namespace Fastblock.Roles.Mon.Planner;
 /// <para>A distance counts the cost first and then the steps, so the edges on shortest paths form no cycle. All paths
 /// that do not cross can therefore be used before distances are computed again. Each time, the nearest lack is further
 /// away than before.</para>
+/// <para>Invariant: each filled slot is listed once at its place, at the position that its rank gives.</para>
 /// </summary>
 internal sealed partial class RebalanceFlow
 {
@@ -55,7 +56,12 @@ internal sealed partial class RebalanceFlow
     public RebalanceFlow(IReadOnlyList<PlacementOsd> osds, PlacementTargets targets, IReadOnlyList<RebalancePg> pgs,
         int replicas, PoolShards shards, WorkSteps steps)
     {
-        (_osds, _pgs, _replicas, _shardOf, _shards, _steps) = (osds, pgs, replicas, shards, shards.Most, steps);
+        _osds = osds;
+        _pgs = pgs;
+        _replicas = replicas;
+        _shardOf = shards;
+        _shards = shards.Most;
+        _steps = steps;
         _domainOf = targets.DomainOf.ToArray();
         _osdsOfDomain = GroupByDomain(_domainOf, targets.DomainCount);
         _firstSlot = pgs.Count;
@@ -64,12 +70,18 @@ internal sealed partial class RebalanceFlow
         _firstDomain = _firstOsd + osds.Count;
         _root = _firstDomain + targets.DomainCount;
         int nodes = _root + 1;
-        (_excess, _distance, _arc) = (new int[nodes], new long[nodes], new int[nodes]);
-        (_flow, _bounds, _isQueued) = (new int[nodes], new ShareBounds[nodes], new bool[nodes]);
-        (_slots, _rank) = (new int[pgs.Count * replicas], new int[pgs.Count * replicas]);
+        _excess = new int[nodes];
+        _distance = new long[nodes];
+        _arc = new int[nodes];
+        _flow = new int[nodes];
+        _bounds = new ShareBounds[nodes];
+        _isQueued = new bool[nodes];
+        _slots = new int[pgs.Count * replicas];
+        _rank = new int[pgs.Count * replicas];
         _slotsAt = new List<int>[osds.Count * _shards];
         for (int i = 0; i < _slotsAt.Length; i++) { _slotsAt[i] = []; }
-        (_kept, _cheap) = (new int[pgs.Count][], new int[pgs.Count][]);
+        _kept = new int[pgs.Count][];
+        _cheap = new int[pgs.Count][];
         SetBounds(targets);
     }
 
@@ -127,14 +139,16 @@ internal sealed partial class RebalanceFlow
         {
             if (!counted.TryGetValue(_shardOf.On(o), out int[]? perShard))
             {
-                counted.Add(_shardOf.On(o), perShard = new int[_shards]);
+                perShard = new int[_shards];
+                counted.Add(_shardOf.On(o), perShard);
                 foreach (int shard in _shardOf.On(o)) { perShard[shard]++; }
             }
             for (int s = 0; s < _shards; s++)
             {
                 if (!shares.TryGetValue(perShard[s], out ShareBounds[]? osds))
                 {
-                    shares.Add(perShard[s], osds = targets.Bounds(perShard[s], _replicas).Osds);
+                    osds = targets.Bounds(perShard[s], _replicas).Osds;
+                    shares.Add(perShard[s], osds);
                 }
                 _bounds[Place(o, s)] = osds[o];
             }
@@ -161,7 +175,8 @@ internal sealed partial class RebalanceFlow
                 // Two OSDs may be in one domain after a move. Swapping them costs nothing, so it does
                 // not matter which is taken.
                 if (taken == _replicas || Uses(p, _domainOf[o])) { continue; }
-                Fill((p * _replicas) + taken++, o);
+                Fill((p * _replicas) + taken, o);
+                taken++;
             }
             _excess[p] = _replicas - taken;
         }
@@ -197,14 +212,19 @@ internal sealed partial class RebalanceFlow
 
     private int PlaceOf(int pg, int osd) => Place(osd, _shardOf.On(osd)[pg]);
 
+    /// <param name="osd">-1 = the slot becomes free.</param>
     private void Fill(int slot, int osd)
     {
         int pg = slot / _replicas;
         if (_slots[slot] >= 0)
         {
             List<int> left = _slotsAt[PlaceOf(pg, _slots[slot]) - _firstPlace];
+            int rank = _rank[slot];
+            Invariant.Require(left[rank] == slot);
+            // The last slot of the list fills the gap.
             int last = left[^1];
-            (left[_rank[slot]], _rank[last]) = (last, _rank[slot]);
+            left[rank] = last;
+            _rank[last] = rank;
             left.RemoveAt(left.Count - 1);
         }
         _slots[slot] = osd;

@@ -8,10 +8,13 @@ using Fastblock.Roles.Shared.Cluster;
 namespace Fastblock.Roles.Mon.Planner;
 
 /// <summary>
-/// Plans the places of one pool's PGs after OSDs were added, removed or reweighted, so that <list type="bullet">
-/// <item>replicas of a PG are in different failure domains;</item> <item>every OSD holds its share by weight
-/// (<see cref="PlacementTargets"/>) rounded down or up, on each shard and over the whole pool, and every failure domain
-/// over the whole pool;</item> <item>as few replicas as possible move.</item> </list>
+/// Plans the places of one pool's PGs after OSDs were added, removed or reweighted, so that:
+///
+/// 1. The replicas of a PG are in different failure domains.
+/// 2. Every OSD holds its share by weight (<see cref="PlacementTargets"/>) rounded down or up, on each shard and over
+///    the whole pool. So does every failure domain over the whole pool.
+/// 3. As few replicas as possible move.
+///
 /// <para>The plan is a minimum-cost flow. Each PG is the source of one unit per replica, at most one into each failure
 /// domain. The units continue to a place (OSD, shard), its OSD and its domain, with the shares as bounds. A replica
 /// that stays costs 0, one that moves to an OSD with some of the data 1, any other 2. The fractional shares meet all
@@ -53,8 +56,11 @@ internal static class Rebalancer
 
     /// <summary>Runs <see cref="PlanAsync"/> in one step, for OSDs with equal shards.</summary>
     public static OsdId[][] Plan(IReadOnlyList<PlacementOsd> osds, IReadOnlyList<RebalancePg> pgs,
-        int replicas, int shards, Func<OsdId, string?> domainOf) => PlanAsync(osds, pgs, replicas,
-        PoolShards.Equal([.. pgs.Select(pg => pg.Shard)], osds.Count, shards), domainOf, WorkSteps.None).TakeResult();
+        int replicas, int shards, Func<OsdId, string?> domainOf)
+    {
+        PoolShards equal = PoolShards.Equal([.. pgs.Select(pg => pg.Shard)], osds.Count, shards);
+        return PlanAsync(osds, pgs, replicas, equal, domainOf, WorkSteps.None).TakeResult();
+    }
 
     /// <summary>Keeps replicas where they are if there are too few failure domains: that is better than one replica
     /// less. OSDs in a domain without another replica come first. No domain gets more than it had. A replica that moves
@@ -69,7 +75,8 @@ internal static class Rebalancer
                 if (members.Count >= replicas) { return; }
                 if (members.Contains(osd) || domainOf(osd) is not { } domain) { continue; }
                 int there = members.Count(other => domainOf(other) == domain);
-                if (there < (isAlone ? 1 : pg.Target.Count(other => domainOf(other) == domain))) { members.Add(osd); }
+                int allowed = isAlone ? 1 : pg.Target.Count(other => domainOf(other) == domain);
+                if (there < allowed) { members.Add(osd); }
             }
         }
     }

@@ -15,6 +15,7 @@ internal sealed class RecoveryMeter
     /// <summary>Upper limit in bytes per second, beyond the rate of any cluster: reports cannot be trusted.</summary>
     private const double MaxRate = 1e18;
 
+    // The bytes of each replica that is being filled: in the last round, and in the present one.
     private readonly SortedDictionary<(ulong Pg, uint Osd), long> _used = [];
     private readonly SortedDictionary<(ulong Pg, uint Osd), long> _seen = [];
     private long _lastNanos;

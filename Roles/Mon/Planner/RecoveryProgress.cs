@@ -45,6 +45,7 @@ internal sealed class RecoveryProgress(MonFacts facts)
     {
         if (_since != facts.SinceNanos)
         {
+            // This monitor has begun to lead, or has paused, so its old numbers say nothing.
             _since = facts.SinceNanos;
             _meter.Reset(nowNanos);
             _watch.Reset();
@@ -55,30 +56,16 @@ internal sealed class RecoveryProgress(MonFacts facts)
         {
             if (Steps.IsDue()) { await Steps.RestAsync(); }
             MeasureVoters(pg, nowNanos);
-            if (pg.IsSettled) { continue; }
-            foreach (PgMember member in pg.Members)
-            {
-                if (PgMembership.Contains(pg.Voters, member) || pg.IsLeftBehind(member)) { continue; }
-                PgStat? stat = facts.StatOf(pg, member);
-                _meter.See(pg.Id.Value, member.Osd.Value, stat?.UsedBytes ?? 0);
-                // Not for OSDs that are down or full and PGs without a leader, which have health codes of their own.
-                // Not for members that have everything, or are not supplied yet: they wait for others.
-                bool mayGrow = Map.TryGetOsd(member.Osd, out OsdInfo? osd) && osd.Up && !osd.Full
-                    && facts.LeaderStat(pg) is { } leader && (stat is null || stat.Applied < leader.Commit)
-                    && !leader.PutOff.Contains(member.Osd.Value);
-                if (mayGrow)
-                {
-                    _watch.See(pg.Id.Value, member.Osd.Value, stat?.UsedBytes ?? 0, stat?.Applied ?? 0, nowNanos);
-                }
-            }
+            if (!pg.IsSettled) { MeasureNewcomers(pg, nowNanos); }
         }
         _meter.EndRound(nowNanos);
         _watch.EndRound(nowNanos);
         _measuredNanos = nowNanos;
         foreach ((ulong id, uint osd) in _watch.Stalled)
         {
-            if (Map.TryGetPg(new PgId(id), out PgInfo? pg) && facts.LeaderStat(pg, out OsdId leader) is not null
-                && facts.TryGetReport(leader, out OsdReport? report) && report!.SilentPeers.Contains(osd))
+            if (!Map.TryGetPg(new PgId(id), out PgInfo? pg)) { continue; }
+            if (facts.LeaderStat(pg, out OsdId leader) is null) { continue; }
+            if (facts.TryGetReport(leader, out OsdReport? report) && report!.SilentPeers.Contains(osd))
             {
                 _blocked[osd] = nowNanos + RecoveryWatch.StalledNanos;
             }
@@ -111,6 +98,30 @@ internal sealed class RecoveryProgress(MonFacts facts)
     private static IReadOnlyList<PgMember> WithLeftBehind(PgInfo pg) =>
         pg.HasLeftBehind ? [.. pg.Voters, .. pg.Members.Where(pg.IsLeftBehind)] : pg.Voters;
 
+    private void MeasureNewcomers(PgInfo pg, long nowNanos)
+    {
+        foreach (PgMember member in pg.Members)
+        {
+            if (PgMembership.Contains(pg.Voters, member) || pg.IsLeftBehind(member)) { continue; }
+            PgStat? stat = facts.StatOf(pg, member);
+            long usedBytes = stat?.UsedBytes ?? 0;
+            _meter.See(pg.Id.Value, member.Osd.Value, usedBytes);
+            if (!ShouldGrow(pg, member, stat)) { continue; }
+            _watch.See(pg.Id.Value, member.Osd.Value, usedBytes, stat?.Applied ?? 0, nowNanos);
+        }
+    }
+
+    /// <summary>True if a newcomer that makes no progress is to count as stalled.</summary>
+    private bool ShouldGrow(PgInfo pg, PgMember member, PgStat? stat)
+    {
+        // OSDs that are down or full, and PGs without a leader, have health codes of their own.
+        if (!Map.TryGetOsd(member.Osd, out OsdInfo? osd) || !osd.Up || osd.Full) { return false; }
+        if (facts.LeaderStat(pg) is not { } leader) { return false; }
+        // A member that has everything, or whose backfill the leader has put off, only waits for others.
+        bool hasEverything = stat is not null && stat.Applied >= leader.Commit;
+        return !hasEverything && !leader.PutOff.Contains(member.Osd.Value);
+    }
+
     /// <summary>Measures the voters that need entries no longer in the log of the PG's leader. They are being filled,
     /// too.</summary>
     private void MeasureVoters(PgInfo pg, long nowNanos)
@@ -118,7 +129,8 @@ internal sealed class RecoveryProgress(MonFacts facts)
         if (facts.LeaderStat(pg) is not { } leader) { return; }
         foreach (PgMember voter in WithLeftBehind(pg))
         {
-            (ulong id, uint osd) = (pg.Id.Value, voter.Osd.Value);
+            ulong id = pg.Id.Value;
+            uint osd = voter.Osd.Value;
             if (LackOf(leader, voter) is not { } lack)
             {
                 // The voter got the rest since the last tick. Or the leader is new, and does not know yet what the

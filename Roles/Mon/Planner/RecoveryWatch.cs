@@ -51,7 +51,12 @@ internal sealed class RecoveryWatch
         List<(ulong, uint)>? ended = null;
         foreach (((ulong Pg, uint Osd) replica, Progress progress) in _replicas)
         {
-            if (progress.Round != _round) { (ended ??= []).Add(replica); }
+            if (progress.Round != _round)
+            {
+                // It was not seen in this round, so its time begins anew if it is seen again.
+                ended ??= [];
+                ended.Add(replica);
+            }
             else if (nowNanos - progress.SinceNanos >= StalledNanos)
             {
                 _ = _stalled.Add(replica);

@@ -63,7 +63,8 @@ internal sealed class RoomForecast(MonFacts facts)
     /// <summary>The same for any OSDs.</summary>
     public async ReactorTask<PoolInfo?> FindCrampedAsync(Predicate<OsdInfo> leaves, bool mayWait)
     {
-        List<Replica> own = [], leaving = [];
+        List<Replica> own = [];
+        List<Replica> leaving = [];
         foreach (PoolInfo pool in Map.Pools)
         {
             foreach (Replica replica in await ReplicasAsync(pool))
@@ -92,9 +93,12 @@ internal sealed class RoomForecast(MonFacts facts)
     }
 
     /// <summary>True if the PG keeps a majority without the host. Nothing is copied otherwise.</summary>
-    private bool Survives(PgInfo pg, string host) =>
-        MembersBeside(pg.Voters, osd => osd.Host == host).Count
-            >= (pg is { Permit: not null, Voters.Count: 2 } ? 1 : pg.Majority);
+    private bool Survives(PgInfo pg, string host)
+    {
+        // One replica of a pair may go on alone.
+        int needed = pg is { Permit: not null, Voters.Count: 2 } ? 1 : pg.Majority;
+        return MembersBeside(pg.Voters, osd => osd.Host == host).Count >= needed;
+    }
 
     /// <summary>Books the replicas of OSDs that are out already: they move first.</summary>
     private async ReactorTask PlaceLeavingAsync(CopyRoom room, List<Replica> leaving)
@@ -104,6 +108,7 @@ internal sealed class RoomForecast(MonFacts facts)
             if (Steps.IsDue(room.TakeWork())) { await Steps.RestAsync(); }
             List<PgMember> beside = [.. pg.Members];
             _ = beside.RemoveAll(member => member.Osd == from.Id);
+            // The replica of an OSD that is down is missing, and so may fill another OSD as far as its peers.
             room.Lost = from.Up ? null : static osd => !osd.Up;
             if (room.Choose(pg, beside, static osd => osd.Up, out _) is not { } to) { continue; }
             room.Book(pg, to.Osd, facts.BytesOf(pg));
@@ -120,7 +125,8 @@ internal sealed class RoomForecast(MonFacts facts)
     {
         List<(PgInfo Pg, OsdId Osd, long Bytes)> booked = [];
         List<PgMember> beside = [];
-        Predicate<OsdInfo> stays = osd => !leaves(osd), takes = osd => osd.Up && !leaves(osd);
+        Predicate<OsdInfo> stays = osd => !leaves(osd);
+        Predicate<OsdInfo> staysAndIsUp = osd => osd.Up && !leaves(osd);
         PoolInfo? cramped = null;
         for (int i = 0; i < replicas.Count && cramped is null; i++)
         {
@@ -128,8 +134,13 @@ internal sealed class RoomForecast(MonFacts facts)
             PgInfo pg = replicas[i].Pg;
             if (i == 0 || replicas[i - 1].Pg.Id != pg.Id) { beside = MembersBeside(pg.Members, leaves); }
             long bytes = facts.BytesOf(pg);
-            PgMember? chosen = room.Choose(pg, beside, takes, out bool hasPlaces);
-            if (!hasPlaces && room.Choose(pg, beside, stays, out hasPlaces) is { } down && mayWait) { chosen = down; }
+            PgMember? chosen = room.Choose(pg, beside, staysAndIsUp, out bool hasPlaces);
+            if (!hasPlaces)
+            {
+                // OSDs that are down count as places in any case, but get the replica only if it may wait for them.
+                PgMember? down = room.Choose(pg, beside, stays, out hasPlaces);
+                if (mayWait) { chosen = down; }
+            }
             if (chosen is { } to)
             {
                 room.Book(pg, to.Osd, bytes);

@@ -30,7 +30,8 @@ internal sealed class SplitRoom
             if (facts.Steps.IsDue()) { await facts.Steps.RestAsync(); }
             if (!room._images.TryGetValue(image.Pool, out long[]? counts))
             {
-                room._images[image.Pool] = counts = new long[Band.Wide.Bits + 1];
+                counts = new long[Band.Wide.Bits + 1];
+                room._images[image.Pool] = counts;
             }
             counts[Band.Of(image.Id).Bits]++;
         }
@@ -60,8 +61,8 @@ internal sealed class SplitRoom
             _ = await room.BookAllAsync(other, other.WantedPgCount, static _ => long.MaxValue);
         }
         Func<long, long> limitOf = isAutomatic ? RecordBudget.WarnFrom : RecordBudget.ForImages;
-        return await room.BookAllAsync(pool, pgCount, limitOf) is { } cramped ? Describe(cramped)
-            : room.WhyNoMemory(isAutomatic);
+        if (await room.BookAllAsync(pool, pgCount, limitOf) is { } cramped) { return Describe(cramped); }
+        return room.WhyNoMemory(isAutomatic);
     }
 
     /// <summary>Books children of a PG, if they fit.</summary>
@@ -84,6 +85,7 @@ internal sealed class SplitRoom
                 + (Math.Min(images, records.Sessions) * RecordBudget.SessionMemoryBytes);
             sums.Add((member.Osd, shard, sum, children * memory));
         }
+        // Nothing is booked unless all members have the room.
         foreach ((OsdId osd, int shard, long bytes, long memory) in sums)
         {
             _booked[(osd, shard)] = bytes;
@@ -122,14 +124,12 @@ internal sealed class SplitRoom
         SortedDictionary<string, RecordMemory> users = RecordMemory.Count(_facts);
         foreach (OsdInfo osd in _facts.Map.Osds)
         {
-            if (_memory.TryGetValue(osd.Id, out long more) && RecordMemory.UserOf(_facts, osd) is { } user)
-            {
-                RecordMemory used = users[user] = users[user] with { Bytes = users[user].Bytes + more };
-                if (used.Bytes > (isAutomatic ? used.WarnFrom : used.LimitBytes / 3 * 2))
-                {
-                    return $"{user} lacks the memory for the records of more PGs";
-                }
-            }
+            if (!_memory.TryGetValue(osd.Id, out long more)) { continue; }
+            if (RecordMemory.UserOf(_facts, osd) is not { } user) { continue; }
+            RecordMemory used = users[user] with { Bytes = users[user].Bytes + more };
+            users[user] = used; // several OSDs may share this memory
+            long allowed = isAutomatic ? used.WarnFrom : used.LimitBytes / 3 * 2;
+            if (used.Bytes > allowed) { return $"{user} lacks the memory for the records of more PGs"; }
         }
         return null;
     }
