@@ -7,7 +7,6 @@ using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.CommandLine;
 
 namespace Fastblock.Roles.Mon.Planner;
 
