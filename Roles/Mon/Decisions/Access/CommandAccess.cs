@@ -22,7 +22,7 @@ internal readonly union RightsOrRefusal(Rights, MonVerdict);
 /// <item>A key passes if the row exempts it. For a host, <see cref="HostAccess"/> says what is its own.</item>
 /// <item>Any other request of a token is refused.</item>
 /// <item><see cref="TenantRules.WhyNotName"/> refuses a name that is kept for others.</item>
-/// <item>The key must meet the row, as <see cref="KeyCheck"/> judges it.</item>
+/// <item>The key must meet the row, as <see cref="DemandCheck"/> judges it.</item>
 /// <item><see cref="TenantRules.WhyNot"/> refuses a tenant some things that its rights would allow.</item>
 /// </list>
 /// The decision then gets the rights, and shows or changes only what they cover. At last <see cref="TenantGuard"/>
@@ -114,7 +114,7 @@ internal sealed class CommandAccess(MonFacts facts)
         if (IsExempt(demand.Exempt, request, key)) { return null; }
         if (key.IsToken) { return Forbid($"{key.Name} is a token: it serves 'fastblock join' alone"); }
         return _tenants.WhyNotName(request, key)
-            ?? new KeyCheck(Map, key).WhyNot(demand)
+            ?? new DemandCheck(Map, key).WhyNot(demand)
             ?? _tenants.WhyNot(request, key);
     }
 

@@ -11,7 +11,7 @@ namespace Fastblock.Roles.Mon.Decisions.Access;
 
 /// <summary>Compares a client's key with a demand. A refusal names the right that is missing, but nothing that the key
 /// may not see.</summary>
-internal readonly struct KeyCheck(ClusterMap map, ClientInfo key)
+internal readonly struct DemandCheck(ClusterMap map, ClientInfo key)
 {
     /// <returns>Null if the key meets the demand, otherwise the refusal.</returns>
     public MonVerdict? WhyNot(Demand demand) => demand switch
