@@ -12,7 +12,6 @@ using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Settings;
-using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;

@@ -22,7 +22,6 @@ using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;
-using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using static Fastblock.Roles.Mon.Decisions.Common.MonVerdict;
 using Case = Fastblock.Net.Proto.ControlRequest.CommandOneofCase;

@@ -5,7 +5,6 @@ using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon.Snapshots;
 using Xunit;
-using static Fastblock.Net.Proto.ControlStatus;
 
 namespace Fastblock.Tests.Unit.Mon;
 

@@ -82,7 +82,7 @@ internal sealed class TenantGuard(MonFacts facts)
     }
 
     /// <summary>True for the records without a pool that a tenant's own work changes. Each is bounded.</summary>
-    private bool IsBookkeeping(string name, MonChanges changes)
+    private static bool IsBookkeeping(string name, MonChanges changes)
     {
         if (name is StoreKeys.NextImage or StoreKeys.Withdrawals or MapKeys.Uptime) { return true; }
         // A tenant gets a series only where an administrator has made a plan.

@@ -1,6 +1,5 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.Decisions.Fabrics;
 using Fastblock.Roles.Mon.State;

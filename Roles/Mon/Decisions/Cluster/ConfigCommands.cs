@@ -12,7 +12,6 @@ using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.CommandLine;
 using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 using Google.Protobuf;

@@ -4,10 +4,8 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Decisions.Common;
-using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
-using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using static Fastblock.Roles.Mon.Decisions.Common.MonVerdict;
 

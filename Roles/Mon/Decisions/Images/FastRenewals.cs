@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;

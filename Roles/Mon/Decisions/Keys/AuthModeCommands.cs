@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

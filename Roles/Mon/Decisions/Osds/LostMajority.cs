@@ -3,7 +3,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.State;

@@ -7,7 +7,6 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.Decisions.Keys;
 using Fastblock.Roles.Mon.Settings;
-using Fastblock.Roles.Mon.Snapshots;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Mon.Upkeep;

@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

@@ -5,7 +5,6 @@ using Fastblock.Roles.Mon.Decisions.Access;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
-using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Unit.Mon.Snapshots;
 using Xunit;

@@ -1,7 +1,6 @@
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Tests.Unit.Mon.Snapshots;
 using Xunit;
 using static Fastblock.Net.Proto.ControlStatus;

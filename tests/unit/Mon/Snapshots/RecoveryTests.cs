@@ -1,7 +1,6 @@
 using System;
 using System.Linq;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;

@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Cli.Fsck;
 using Fastblock.Roles.Mon.Planner;
 using Fastblock.Roles.Mon.Upkeep;

@@ -2,7 +2,6 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;

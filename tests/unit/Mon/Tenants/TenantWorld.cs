@@ -2,7 +2,6 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Events;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;
