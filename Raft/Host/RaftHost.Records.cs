@@ -187,7 +187,7 @@ internal sealed partial class RaftHost
     private StoredGroup WithKnownEnd(StoredGroup stored)
     {
         _ = Kv.TryGet(GroupRecords.RecoveryKey(stored.Id), out ReadOnlySpan<byte> value);
-        _ = GroupRecords.TryDecodeRecovery(value, stored.Config.Incarnation, default, out GroupRecovery mark);
+        _ = GroupRecords.TryDecodeRecovery(value, stored.Config.Incarnation, out GroupRecovery mark);
         if (mark is { LostLog: true, KnowsEnd: false }) { return stored; }
         if (!DiskLog.IsDamaged) { return stored with { KnowsEnd = mark.KnowsEnd }; }
         return _replay.Ends.Find(DiskLog, stored.Id, stored.Config.Incarnation) is { } end
@@ -244,7 +244,7 @@ internal sealed partial class RaftHost
         byte[] key = GroupRecords.RecoveryKey(stored.Id);
         ulong incarnation = stored.Config.Incarnation;
         bool isMarked = Kv.TryGet(key, out ReadOnlySpan<byte> mark)
-            & GroupRecords.TryDecodeRecovery(mark, incarnation, default, out GroupRecovery recovery) & recovery.LostLog;
+            & GroupRecords.TryDecodeRecovery(mark, incarnation, out GroupRecovery recovery) & recovery.LostLog;
         // Damage that was not acknowledged yet may be newer than the mark.
         bool isNew = DiskLog.IsDamaged || (DiskLog.TryGetGroup(stored.Id, out LogGroupInfo info) && info.Damaged);
         if (isMarked && !isNew) { return Errno.None; }

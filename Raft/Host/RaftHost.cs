@@ -415,8 +415,7 @@ internal sealed partial class RaftHost : ILogListener, ILogOwner
             GroupRecovery recovery = default;
             if (Kv.TryGet(GroupRecords.RecoveryKey(id), out ReadOnlySpan<byte> mark))
             {
-                Term known = new(KnownTerm(id, config.Incarnation));
-                _ = GroupRecords.TryDecodeRecovery(mark, config.Incarnation, known, out recovery);
+                _ = GroupRecords.TryDecodeRecovery(mark, config.Incarnation, out recovery);
             }
             bool lost = recovery.LostLog || info.Damaged;
             bool isSuspended = Kv.TryGet(GroupRecords.SuspendedKey(id), out ReadOnlySpan<byte> outMark)

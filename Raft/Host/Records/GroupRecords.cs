@@ -13,18 +13,12 @@ using Fastblock.Raft.Host.Wire;
 //                                  configuration (0 = founded with it), then the configuration as in that entry
 //                                  (Raft/RaftMembers.cs). Nothing follows if the replica was made to join and does
 //                                  not know the members yet.
-//                                  Version 1, still read: u8 version 1, u8 voters, u8 learners, 5 reserved, u64
-//                                  incarnation, then for each voter and learner: u32 node id, 16 bytes instance
-//                                  uuid; index 0.
 //   g/<group>/hs                   u8 version 1, 3 reserved, u32 vote (0xFFFFFFFF = none), u64 term, u64 incarnation
 //   g/<group>/ci                   u8 version 1, 7 reserved, u64 index known to be committed, u64 incarnation
 //   g/<group>/rec                  u8 version 2, u8 bits (1 = the state is incomplete, a state transfer is in progress;
 //                                  2 = the log also lost acknowledged entries), 6 reserved, u64 incarnation, u64 term
 //                                  and u64 index of the end of a log. The replica votes as if its own log ended there
 //                                  (0, 0 = by its own log). With bit 2 it votes only if bit 4 is set, too.
-//                                  Version 1, still read: u8 version 1, u8 lost (0 or 1), 6 reserved, u64 incarnation;
-//                                  or u8 version 1, u8 2, 6 reserved, u64 incarnation, u64 index: complete, no votes
-//                                  before the log holds that index.
 //   g/<group>/dbt                  u8 version 1, 3 reserved, u32 vote, u64 term, u64 incarnation, as in `hs`; then u64
 //                                  term and u64 index of the end of a log: see Raft/Doubt.cs
 //   g/<group>/out                  u8 version 1, 7 reserved, u64 incarnation: a replica of this incarnation takes no
@@ -44,17 +38,14 @@ internal static class GroupRecords
     public const int DoubtBytes = HardStateBytes + 16;
     private const byte Version = 1;
     private const byte RecoveryVersion = 2;
-    private const int OldRecoveryBytes = 16;
-    private const int OldNoVoteBytes = 24;
+    private const int RecoveryHeaderBytes = 16;
     private const int IncompleteBit = 1;
     private const int LostBit = 2;
     private const int KnowsEndBit = 4;
     private const byte ConfigVersion = 2;
     private const int ConfigHeaderBytes = 24;
-    private const int OldConfigHeaderBytes = 16;
     private const int SuspendedBytes = 16;
     private const int NextHeaderBytes = 24;
-    private const int MemberBytes = 20;
 
     /// <summary>Prefix of all records of all groups.</summary>
     public static ReadOnlySpan<byte> Prefix => "g/"u8;
@@ -122,34 +113,19 @@ internal static class GroupRecords
         return bytes;
     }
 
-    /// <summary>Decodes any version of the record.</summary>
+    /// <returns>False if the record is malformed.</returns>
     public static bool TryDecodeConfig(ReadOnlySpan<byte> from, out ulong incarnation,
         [NotNullWhen(true)] out RaftMembers? members, out LogIndex since)
     {
         members = null;
         since = default;
         incarnation = 0;
-        if (from.Length < OldConfigHeaderBytes) { return false; }
+        if (from.Length < ConfigHeaderBytes || from[0] != ConfigVersion) { return false; }
         incarnation = BinaryPrimitives.ReadUInt64LittleEndian(from[8..]);
-        if (from[0] == Version) { return TryDecodeOldConfig(from, out members); }
-        if (from[0] != ConfigVersion || from.Length < ConfigHeaderBytes) { return false; }
         since = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(from[16..]));
         if (from.Length > ConfigHeaderBytes) { return RaftMembers.TryDecode(from[ConfigHeaderBytes..], out members); }
         members = RaftMembers.Unknown;
         return true;
-    }
-
-    private static bool TryDecodeOldConfig(ReadOnlySpan<byte> from, [NotNullWhen(true)] out RaftMembers? members)
-    {
-        members = null;
-        int voters = from[1], learners = from[2];
-        if (voters == 0 || voters + learners > ReplicationLimits.MaxMembers) { return false; }
-        if (from.Length != OldConfigHeaderBytes + (MemberBytes * (voters + learners))) { return false; }
-        RaftMembers decoded = new(
-            DecodeOld(from.Slice(OldConfigHeaderBytes, MemberBytes * voters)),
-            DecodeOld(from[(OldConfigHeaderBytes + (MemberBytes * voters))..]));
-        members = decoded.IsValid ? decoded : null;
-        return members != null;
     }
 
     public static void EncodeHardState(Span<byte> to, ulong incarnation, Term term, NodeId vote)
@@ -220,52 +196,27 @@ internal static class GroupRecords
         BinaryPrimitives.WriteUInt64LittleEndian(to[24..], recovery.VoteFloor.Index.Value);
     }
 
-    /// <summary>Decodes any version of the record. A record that exists but cannot be read marks a
-    /// state that cannot be trusted.</summary>
-    /// <param name="term">At least the newest term that the replica was in: a record of
-    /// version 1 has only an index.</param>
+    /// <summary>Decodes the record. One that exists but cannot be read marks a state that cannot be trusted.</summary>
     /// <returns>False if there is no record, or it is of another incarnation.</returns>
-    public static bool TryDecodeRecovery(ReadOnlySpan<byte> from, ulong incarnation,
-        Term term, out GroupRecovery recovery)
+    public static bool TryDecodeRecovery(ReadOnlySpan<byte> from, ulong incarnation, out GroupRecovery recovery)
     {
         recovery = default;
-        if (from.Length < OldRecoveryBytes || BinaryPrimitives.ReadUInt64LittleEndian(from[8..]) != incarnation)
+        if (from.Length < RecoveryHeaderBytes || BinaryPrimitives.ReadUInt64LittleEndian(from[8..]) != incarnation)
         {
             return false;
         }
-        if (from[0] == Version && from.Length == OldRecoveryBytes)
-        {
-            recovery = new GroupRecovery(IsIncomplete: true, LostLog: from[1] != 0, default);
-        }
-        else if (from[0] == Version && from.Length == OldNoVoteBytes)
-        {
-            recovery = new GroupRecovery(false,
-                false, new LogEnd(term, new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(from[16..]))));
-        }
-        else if (from[0] == RecoveryVersion && from.Length == RecoveryBytes)
-        {
-            LogEnd floor = new(new Term(BinaryPrimitives.ReadUInt64LittleEndian(from[16..])),
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(from[24..])));
-            recovery = new GroupRecovery((from[1] & IncompleteBit) != 0, (from[1] & LostBit) != 0, floor,
-                (from[1] & KnowsEndBit) != 0);
-        }
-        else
+        if (from[0] != RecoveryVersion || from.Length != RecoveryBytes)
         {
             recovery = new GroupRecovery(IsIncomplete: true, LostLog: true, default);
+            return true;
         }
+        LogEnd floor = new(new Term(BinaryPrimitives.ReadUInt64LittleEndian(from[16..])),
+            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(from[24..])));
+        recovery = new GroupRecovery((from[1] & IncompleteBit) != 0, (from[1] & LostBit) != 0, floor,
+            (from[1] & KnowsEndBit) != 0);
         return true;
     }
 
     private static byte[] Key(PgId group, string name) =>
         Encoding.ASCII.GetBytes($"g/{group.Value.ToString("x16", CultureInfo.InvariantCulture)}/{name}");
-
-    private static (NodeId Id, Guid Instance)[] DecodeOld(ReadOnlySpan<byte> from)
-    {
-        (NodeId Id, Guid Instance)[] members = new (NodeId, Guid)[from.Length / MemberBytes];
-        for (int i = 0; i < members.Length; i++, from = from[MemberBytes..])
-        {
-            members[i] = (new NodeId(BinaryPrimitives.ReadUInt32LittleEndian(from)), new Guid(from.Slice(4, 16)));
-        }
-        return members;
-    }
 }

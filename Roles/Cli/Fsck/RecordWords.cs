@@ -151,7 +151,7 @@ internal sealed class RecordWords(NodeKind node) : IRecordWords
     private static bool TryAddRecovery(InspectRow row, ReadOnlySpan<byte> value)
     {
         if (value.Length < 2 * sizeof(ulong)) { return false; }
-        bool isRead = GroupRecords.TryDecodeRecovery(value, NumberAt(value, 1), default, out GroupRecovery recovery);
+        bool isRead = GroupRecords.TryDecodeRecovery(value, NumberAt(value, 1), out GroupRecovery recovery);
         if (!isRead) { return false; }
         string state = recovery.LostLog ? "lost acknowledged entries"
             : recovery.IsIncomplete ? "incomplete" : "complete";

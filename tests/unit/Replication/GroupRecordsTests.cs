@@ -39,44 +39,17 @@ public sealed class GroupRecordsTests
         Assert.Equal(default, since);
     }
 
-    /// <summary>The bytes are those that version 1 wrote: voters 5 and 258, learner 7, incarnation 3.</summary>
-    [Fact]
-    public void Configurations_of_version_1_are_read()
-    {
-        byte[] bytes = Convert.FromHexString("0102010000000000" + "0300000000000000" +
-            "05000000" + "11111111222233334444555555555555" +
-            "02010000" + "66666666777788889999AAAAAAAAAAAA" +
-            "07000000" + "11111111222233334444555555555555");
-        Assert.True(
-            GroupRecords.TryDecodeConfig(bytes, out ulong incarnation, out RaftMembers? read, out LogIndex since));
-        Assert.Equal((3UL, default), (incarnation, since));
-        Assert.Equal([new NodeId(5), new NodeId(258)], read.Voters);
-        Assert.Equal([new NodeId(7)], read.Learners);
-        Assert.Empty(read.Outgoing);
-        Assert.Equal(new Guid(Convert.FromHexString("66666666777788889999AAAAAAAAAAAA")),
-            read.InstanceOf(new NodeId(258)));
-        for (int cut = 0; cut < bytes.Length; cut++)
-        {
-            Assert.False(GroupRecords.TryDecodeConfig(bytes.AsSpan(0, cut), out _, out _, out _));
-        }
-    }
-
     [Theory]
-    [InlineData("0100000000000000" + "0300000000000000", true, false, 0, 0)]
-    [InlineData("0101000000000000" + "0300000000000000", true, true, 0, 0)]
-    // an index alone: in the newest term
-    [InlineData("0102000000000000" + "0300000000000000" + "0900000000000000", false, false, 6, 9)]
     [InlineData("0200000000000000" + "0300000000000000" + "0500000000000000" + "0900000000000000", false, false, 5, 9)]
     [InlineData("0203000000000000" + "0300000000000000" + "0000000000000000" + "0000000000000000", true, true, 0, 0)]
     // a later version's: nobody vouches for the state
     [InlineData("0900000000000000" + "0300000000000000", true, true, 0, 0)]
-    public void Marks_of_recovery_are_read_in_any_version(string hex, bool incomplete, bool lost, ulong term,
-        ulong index)
+    public void Marks_of_recovery_are_read(string hex, bool incomplete, bool lost, ulong term, ulong index)
     {
         byte[] bytes = Convert.FromHexString(hex);
-        Assert.True(GroupRecords.TryDecodeRecovery(bytes, 3, new Term(6), out GroupRecovery recovery));
+        Assert.True(GroupRecords.TryDecodeRecovery(bytes, 3, out GroupRecovery recovery));
         Assert.Equal(new GroupRecovery(incomplete, lost, new LogEnd(new Term(term), new LogIndex(index))), recovery);
-        Assert.False(GroupRecords.TryDecodeRecovery(bytes, 4, new Term(6), out _)); // another incarnation
+        Assert.False(GroupRecords.TryDecodeRecovery(bytes, 4, out _)); // another incarnation
     }
 
     [Fact]
@@ -85,7 +58,7 @@ public sealed class GroupRecordsTests
         GroupRecovery recovery = new(IsIncomplete: true, LostLog: false, new LogEnd(new Term(5), new LogIndex(9)));
         byte[] bytes = new byte[GroupRecords.RecoveryBytes];
         GroupRecords.EncodeRecovery(bytes, 3, recovery);
-        Assert.True(GroupRecords.TryDecodeRecovery(bytes, 3, default, out GroupRecovery read));
+        Assert.True(GroupRecords.TryDecodeRecovery(bytes, 3, out GroupRecovery read));
         Assert.Equal(recovery, read);
     }
 
