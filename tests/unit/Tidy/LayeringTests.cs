@@ -27,7 +27,8 @@ public sealed class LayeringTests
         ("Net", ["Native", "Net"]),
         ("Storage", ["Native", "Storage"]),
         ("Roles/Shared", ["Native", "Net", "Raft", "Storage"]),
-        ("Roles", ["Native", "Net", "Raft", "Storage", "Roles.Shared", "Roles.Client"]),
+        ("Roles/Migration", ["Native", "Net", "Raft", "Storage", "Roles.Shared"]),
+        ("Roles", ["Native", "Net", "Raft", "Storage", "Roles.Shared", "Roles.Client", "Roles.Migration"]),
     ];
 
     [Fact]
