@@ -19,6 +19,9 @@ internal static class Previous
     /// </summary>
     public const bool Knows = true;
 
+    /// <summary>Flag of a repair's answer: its checksums may be block sums.</summary>
+    public const byte SumsInRepairAnswer = 2;
+
     /// <summary>The newest bit of 0.4.0, which all its roles announce.</summary>
     private const ulong NewestFeature = 1UL << 48;
 

@@ -725,11 +725,8 @@ internal enum SabotageKind
     /// <summary>A new replica begins without its PG's depth, and so repeats old splits.</summary>
     JoinerForks,
 
-    /// <summary>A leader gives new blocks their plain CRC, although the cluster uses sums.</summary>
+    /// <summary>A leader gives new blocks their plain CRC, as releases before 0.4.0 did.</summary>
     PlainSums,
-
-    /// <summary>A shard stores sums although its superblock lets older versions in.</summary>
-    SumsWithoutFeature,
 
     /// <summary>A scrub takes stored zeros for holes, and leaves lost ranges out.</summary>
     ScrubIgnoresHoles,

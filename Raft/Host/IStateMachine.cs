@@ -17,7 +17,7 @@ internal interface IStateMachine
     /// comes the same way as followers, so an implementation reads the entry's header from its bytes.</summary>
     Errno Reserve(in EntryView entry);
 
-    /// <summary>Offers a large payload a permanent place outside of the log. Called
+    /// <summary>Offers a payload a permanent place outside of the log. Called
     /// after <see cref="Reserve"/>.</summary>
     /// <returns>False if the payload goes into the log.</returns>
     bool TryAllocateDirect(in EntryView entry, out LogLocation at)

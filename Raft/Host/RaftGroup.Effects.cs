@@ -165,8 +165,7 @@ internal sealed partial class RaftGroup
             if (room != Errno.None) { return room; }
         }
         LogLocation place = default;
-        // Pinned entries must stay readable. At a place outside of the log the next write of the
-        // same blocks may change them.
+        // A pinned entry would keep its pages from the store until the state transfer ends.
         bool isPlaced = entry.Kind == EntryKind.Data && entry.PayloadBytes > 0 && _pin == NoPin
             && Machine.TryAllocateDirect(in view, out place);
         EntryRecord record = new()

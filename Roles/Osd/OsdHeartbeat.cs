@@ -258,8 +258,8 @@ internal sealed class OsdHeartbeat
             MemoryOfMachine = _options.Memory.IsOfMachine,
             Load = RecentLoad(),
             Condition = TakeCondition(),
-            WritesOnce = Array.TrueForAll(_latest, static report => report is { WritesOnce: true }),
-            KeepsSums = Array.Exists(_latest, static report => report is { KeepsSums: true }),
+            WritesOnce = Previous.Knows,
+            KeepsSums = Previous.Knows,
         };
         ImageSums images = new();
         foreach (ShardReport? report in _latest)

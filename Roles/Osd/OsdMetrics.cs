@@ -131,9 +131,7 @@ internal static class OsdMetrics
                 "Reads that took a second one for their checksums: osd.checksum_cache_mib is small for what is read "
                     + "often.",
                 () => shard.Objects.Statistics.CrcPageMisses, labels);
-            registry.AddGauge("fastblock_osd_writes_once",
-                "1 if the shard has the format that writes small writes once.",
-                () => shard.Objects.WritesOnce ? 1 : 0, labels);
+            registry.AddGauge("fastblock_osd_writes_once", "Always 1: small writes are written once.", () => 1, labels);
             registry.AddGauge("fastblock_osd_scattered_bytes",
                 "Data that small writes have scattered, from when it leaves the log until it is gathered.",
                 () => (double)shard.Objects.ScatteredBytes, labels);

@@ -309,16 +309,8 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         };
         _heartbeat.RunAsync().Start();
         TuneShards(); // those that were opened since
-        if (Settings is null) { OnSettingsKnown(); }
-        else { new ServerReporter(Reactor, _mons, Settings, _log.Name) { OnSettingsKnown = OnSettingsKnown }.Start(); }
+        if (Settings is not null) { new ServerReporter(Reactor, _mons, Settings, _log.Name).Start(); }
     }
-
-    /// <summary>Tells the shards. The news takes the same way as <see cref="Tune"/>, so it arrives after the
-    /// settings.</summary>
-    private void OnSettingsKnown() => Reactor.Post(new Call(() =>
-    {
-        foreach (OsdShard shard in _shards) { shard.Reactor.Post(new Call(shard.OnSettingsKnown)); }
-    }));
 
     /// <summary>Applies the settings that can change at run time; from any thread.</summary>
     public void Tune(OsdConfig config) => Reactor.Post(new Call(() =>

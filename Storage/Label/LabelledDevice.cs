@@ -163,6 +163,7 @@ internal static class LabelledDevice
             TermCeiling = ShardSuperblock.FirstTermCeiling,
             DataOffset = geometry.DataOffset,
             DataBytes = geometry.DataBytes,
+            RefuseFeatures = label.Kind is NodeKind.Osd ? ShardSuperblock.OsdFeatures : 0,
             StartBatch = 1,
             GenerationFirstBatch = 1,
         };

@@ -71,15 +71,8 @@ internal sealed class ShardLayout
         return new ShardLayoutResult(result, new ShardLayout(part, label, in superblock, choice.CommonFeatures), "");
     }
 
-    /// <summary>True if the shard has the format in which small writes are written once.</summary>
-    public bool WritesOnce => (Superblock.RefuseFeatures & ShardSuperblock.WriteOnce) != 0;
-
-    /// <inheritdoc cref="ShardSuperblock.Sums"/>
-    public bool HasSums => (Superblock.RefuseFeatures & ShardSuperblock.Sums) != 0;
-
-    /// <summary>Switches the shard to that format, for good.</summary>
-    /// <param name="more">Refuse features that are set with it.</param>
-    public ReactorTask<Errno> SwitchToWriteOnceAsync(ulong more = 0) => RefuseAsync(ShardSuperblock.WriteOnce | more);
+    /// <summary>True if the newest superblock has this refuse feature.</summary>
+    public bool Has(ulong feature) => (Superblock.RefuseFeatures & feature) != 0;
 
     /// <summary>Sets refuse features. Both pairs of the superblock get them before they are used, since damage may
     /// destroy the newer one.</summary>

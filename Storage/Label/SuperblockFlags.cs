@@ -14,7 +14,8 @@ internal enum SuperblockFlags : uint
     /// <summary>Lost log records were found, and the damage is not acknowledged yet.</summary>
     LogDamaged = 2,
 
-    /// <summary>An OSD has opened the shard for the first time, and has not chosen its format yet.</summary>
+    /// <summary>A release up to 0.4.0 had yet to choose the format of this new shard. The migration clears it.
+    /// </summary>
     FormatOpen = 4,
 
     /// <summary>An opening has cut off a tail with records, and the doubts about them are not stored yet.</summary>

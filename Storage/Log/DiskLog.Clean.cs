@@ -25,8 +25,7 @@ internal sealed partial class DiskLog
         _cleaner.Wake();
     }
 
-    /// <summary>Cleans all but the newest segment once, even if there is room. Used when something waits until the
-    /// entries that are in the log now have left it.</summary>
+    /// <summary>Cleans all but the newest segment once, even if there is room. For tests and the simulator.</summary>
     public void CleanOnce()
     {
         CleanTo = _headSegment;

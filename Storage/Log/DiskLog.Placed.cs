@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Storage.Log.Records;
-using Fastblock.Storage.Label;
 
 namespace Fastblock.Storage.Log;
 
@@ -42,7 +41,7 @@ internal sealed partial class DiskLog
     {
         if (record.PlacedAt == default) { return LogPayloadKind.Inline; }
         // The cleaner's copy of a record comes without its payload.
-        bool isHashed = payloadBytes > 0 && _layout.WritesOnce && !AvoidsHashedPayloads
+        bool isHashed = payloadBytes > 0 && !AvoidsHashedPayloads
             && (payloadBytes < _options.HashedBelowBytes || _device.HasWriteCache);
         return isHashed ? LogPayloadKind.Hashed : LogPayloadKind.Placed;
     }
@@ -59,16 +58,12 @@ internal sealed partial class DiskLog
         HoldsTooMuch && FreeSegments >= CleanBelow && !HasUnprovenPayloads(group)
         && group[index].PayloadBlocks * Units.BlockBytes <= _segmentBytes / 2;
 
-    /// <summary>Allows entries to have payloads outside the log, and reports those that already exist. Older versions
-    /// can no longer open the shard. Must be called before the first append.</summary>
-    /// <returns>None, or Io.</returns>
-    public async ReactorTask<Errno> UsePlacesAsync(IDirectPayloads places)
+    /// <summary>Allows entries to have payloads outside the log, and reports those that already exist. Must be called
+    /// before the first append.</summary>
+    public void UsePlaces(IDirectPayloads places)
     {
         _places = places;
         foreach (PgId id in _groupIds) { TellPlaces(_groups[id], places); }
-        if ((_layout.Superblock.RefuseFeatures & ShardSuperblock.PlacedPayloads) != 0) { return Errno.None; }
-        return await _layout.UpdateAsync(
-            old => old with { RefuseFeatures = old.RefuseFeatures | ShardSuperblock.PlacedPayloads });
     }
 
     private void TellPlaces(LogGroup group, IDirectPayloads places)

@@ -14,7 +14,7 @@ internal sealed class DiscardPolicy(ObjectStore store) : IDiscardPolicy
     public long CountSpareAus(bool areClientsFirst)
     {
         if (IsSpaceWanted) { return 0; }
-        long aus = store.Room.TurnoverAus;
+        long aus = store.Blobs.UsedPages / store.Options.BlocksPerAu;
         return areClientsFirst ? aus : long.Min(aus, store.Options.LogBytes / store.Options.AuBytes);
     }
 }

@@ -74,10 +74,7 @@ internal sealed unsafe partial class ObjectInstall
             bool isStandIn = crc == _store.ZeroBlockCrc || LostBlock.Is(contents) || crcs[i] == CrcPageFormat.Unproven;
             if (!hasLost || !isStandIn) { return Errno.BadMessage; }
             // A lost block needs no room, only a mark.
-            if (crcs[i] == LostMarks.Crc && _store.LostMarks.AreAllowed)
-            {
-                _lost[blocks[i] >> 6] |= 1UL << (int)(blocks[i] & 63);
-            }
+            if (crcs[i] == LostMarks.Crc) { _lost[blocks[i] >> 6] |= 1UL << (int)(blocks[i] & 63); }
         }
         foreach (uint block in blocks)
         {
@@ -104,16 +101,24 @@ internal sealed unsafe partial class ObjectInstall
         int slot = block / _store.Options.BlocksPerAu;
         if (_units[slot] == Onode.Unmapped)
         {
-            RoomCost cost = _store.Room.CostOfInstalledSlot(isFirst: _takenPages == 0);
+            RoomCost cost = new(Slots: 1, NeedsTables: _takenPages == 0, KeptPages: 0);
             Errno status = _store.Admit(in cost, LeavesBytes);
             if (status is not Errno.None) { return status; }
-            if (!_store.Room.TryPlaceInstalledSlot(out uint home)) { return Errno.NoSpace; }
-            _units[slot] = home;
+            _units[slot] = FindHome();
             TakeSlot(slot, in cost);
         }
         _pages[block] = _units[slot] == Onode.Scattered ? _store.TryAllocatePages(1)
             : _store.Blobs.Geometry.FirstPageOf(_units[slot]) + (uint)(block % _store.Options.BlocksPerAu);
         return _pages[block] != BlobGeometry.None ? Errno.None : _store.HasSpaceComing ? Errno.Again : Errno.NoSpace;
+    }
+
+    /// <returns>A unit, or <see cref="Onode.Scattered"/> if the slot's blocks must take single pages.</returns>
+    private uint FindHome()
+    {
+        uint unit = _store.Budget.InFreeUnits == 0 ? BlobGeometry.None : _store.Blobs.TryAllocateAu();
+        if (unit != BlobGeometry.None) { return unit; }
+        Reached.Mark("objects: an installation finds no whole unit");
+        return Onode.Scattered;
     }
 
     private void TakeSlot(int slot, in RoomCost cost)
@@ -219,7 +224,7 @@ internal sealed unsafe partial class ObjectInstall
         _store.History.DropRecent(_onode);
         int bytes = Histories.WriteRecord(_store.Onodes[_onode], _record);
         bytes += OnodeRecord.Write(in header, _fold.Slots, _fold.Live, _store.Options.BlocksPerAu,
-            _record.AsSpan(bytes), writesOnce: _store.WritesOnce);
+            _record.AsSpan(bytes));
         _store.Records.Begin();
         bool hasMarks = _lost.AsSpan().ContainsAnyExcept(0UL) || _store.Onodes[_onode]->Is(OnodeFlags.LostRecorded);
         bool added = !hasMarks || _store.LostMarks.TryAddRecord(new ObjectKey(Group, Object), _lost);

@@ -35,7 +35,7 @@ internal sealed unsafe partial class ObjectStore
             {
                 aus -= units[slot] == Onode.Unmapped || (emptied >> slot & 1) != 0 ? 0 : 1;
             }
-            needsTables = WritesOnce ? onode->Mapped + onode->PromisedSlots == 0 : SpaceReservations.NeedsPage(onode);
+            needsTables = onode->Mapped + onode->PromisedSlots == 0;
         }
         int kept = stamp == 0 ? 0 : History.Keeper.PagesOfWrite(key, stamp, firstBlock, blocks);
         return new RoomCost(aus, needsTables, kept);
@@ -46,11 +46,11 @@ internal sealed unsafe partial class ObjectStore
     /// <returns>None; Again = when borrowed pages are back; NoSpace.</returns>
     public Errno Admit(in RoomCost cost, long leavesBytes = 0)
     {
-        if (leavesBytes > 0 && Room.AvailableBytes + ReplacingBytes - Room.BytesOf(in cost) < leavesBytes)
+        if (leavesBytes > 0 && Budget.AvailableBytes + ReplacingBytes - Budget.BytesOf(in cost) < leavesBytes)
         {
             return Errno.NoSpace;
         }
-        Errno status = cost.IsNothing ? Errno.None : Room.Admit(in cost);
+        Errno status = cost.IsNothing ? Errno.None : Budget.Admit(in cost);
         if (status is not Errno.None) { _statistics.Refused++; }
         if (status is Errno.Again)
         {
@@ -171,7 +171,6 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>Applies a write whose place now belongs to another object or entry: its blocks are lost.</summary>
     public void ApplyLostWrite(in ObjectChange change)
     {
-        Invariant.Require(LostMarks.AreAllowed);
         uint number = _onodes.FindOrAdd(change.Key);
         Onode* onode = _onodes[number];
         if (IsApplied(onode, change.Version) || change.Version <= _onodes.Collections[onode->Collection]->PurgedAt)
@@ -195,7 +194,6 @@ internal sealed unsafe partial class ObjectStore
     /// <returns>The number of new marks.</returns>
     public int MarkHoles(PgId group, ObjectId obj, ulong version, int blocks)
     {
-        Invariant.Require(LostMarks.AreAllowed);
         uint number = _onodes.FindOrAdd(new ObjectKey(group, obj));
         int count = LostMarks.AddHoles(number, blocks);
         if (count == 0)
@@ -350,12 +348,7 @@ internal sealed unsafe partial class ObjectStore
         {
             if (units[slot] >= Onode.Promised || _reservations.HasBlocks(onode, number, slot)) { continue; }
             if (onode->Pending > 0) { onode->Flags |= OnodeFlags.LoosePromises; }
-            if (Onode.IsUnit(units[slot]))
-            {
-                PageRun unit = _blobs.Geometry.PagesOf(units[slot]);
-                if (onode->Pending > 0 && !Room.CanTradeForPromise(unit)) { continue; }
-                Free(unit);
-            }
+            if (Onode.IsUnit(units[slot])) { Free(_blobs.Geometry.PagesOf(units[slot])); }
             scattered |= units[slot] == Onode.Scattered ? 1UL << slot : 0;
             Writer.MarkDirty(number);
             // A pending write relies on the slot's room.

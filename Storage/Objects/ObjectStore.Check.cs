@@ -67,7 +67,7 @@ internal sealed unsafe partial class ObjectStore
     /// <summary>Recounts all running sums and compares them. Expensive; for tests and the simulator.</summary>
     internal void CheckInvariants()
     {
-        long promised = 0, pages = 0, overlay = 0, slots = 0, objects = 0, kept = 0;
+        long promised = 0, overlay = 0, slots = 0, objects = 0, kept = 0;
         _onodes.InOrder.CheckInvariants();
         Invariant.Require(_onodes.InOrder.Count == _onodes.Count);
         for (uint number = 0; number < _onodes.End; number++)
@@ -102,7 +102,6 @@ internal sealed unsafe partial class ObjectStore
                 && !onode->Is(OnodeFlags.Busy) && onode->History is null;
             Invariant.Require(!mayBeForgotten || _onodes.Collections[onode->Collection]->MayHaveEmpty);
             promised += promises;
-            pages += onode->Is(OnodeFlags.PagePromised) ? 1 : 0;
             for (uint at = onode->OverlayHead; at != ChunkedSlab.None; at = _overlay[at]->NextOfObject)
             {
                 overlay += _overlay[at]->Blocks;
@@ -112,7 +111,6 @@ internal sealed unsafe partial class ObjectStore
         }
         LostMarks.CheckInvariants();
         Invariant.Require(promised == _reservations.Aus);
-        Invariant.Require(pages == _reservations.Pages);
         Invariant.Require(overlay == _overlay.Count);
         Invariant.Require(slots == _reservations.Slots && objects == _reservations.Objects);
         Invariant.Require(kept == Budget.Kept || History.Remover.IsRunning);

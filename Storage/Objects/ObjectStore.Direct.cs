@@ -7,8 +7,7 @@ using Fastblock.Storage.Objects.Tables;
 namespace Fastblock.Storage.Objects;
 
 // Writes go directly to fresh pages and stay there. When their object moves home, these pages become its home. The log
-// has only the record. A shard that does not write once does this for whole units alone. See
-// docs/design/object-store.md.
+// has only the record. See docs/design/object-store.md.
 internal sealed unsafe partial class ObjectStore : IDirectPayloads
 {
     private readonly GoneEntries _gone;
@@ -16,7 +15,7 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
 
     ILogListener IDirectPayloads.Durability => _durable;
 
-    bool IDirectPayloads.AreTooManyHeld => !_blobs.IsIncomplete && Room.AreTooManyHeld;
+    bool IDirectPayloads.AreTooManyHeld => !_blobs.IsIncomplete && Budget.AreTooManyHeld;
 
     /// <summary>Finds a place for a write, which must have its reservation. An append uses up the place, or
     /// <see cref="ReturnDirect"/> gives it back.</summary>
@@ -24,7 +23,7 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
     public bool TryAllocateDirect(int firstBlock, int blocks, out LogLocation at)
     {
         at = default;
-        if (!MayGoDirectly(firstBlock, blocks)) { return false; }
+        if (_blobs.IsIncomplete || !Budget.MayHold(blocks)) { return false; }
         int lead = _blobs.Geometry.PlaceInAu((uint)firstBlock);
         bool needsUnits = blocks > _options.BlocksPerAu || (blocks == _options.BlocksPerAu && lead == 0);
         uint freeAus = _blobs.FreeAus;
@@ -95,7 +94,7 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
         if (count > _options.BlocksPerAu) { return BlobGeometry.None; }
         // A single page may have been promised.
         bool hasUnit = Budget.InFreeUnits > 0 || (count == 1 && _blobs.Vacancies == 0);
-        return _blobs.TryAllocatePages(count, WritesOnce && Budget.PrefersUnit, mayTakeUnit && hasUnit);
+        return _blobs.TryAllocatePages(count, Budget.PrefersUnit, mayTakeUnit && hasUnit);
     }
 
     /// <summary>Finds consecutive units that were not promised, unless the device has no room beneath them.</summary>
@@ -116,17 +115,6 @@ internal sealed unsafe partial class ObjectStore : IDirectPayloads
     {
         _crcPages.Forget(table.Page);
         Free(new PageRun(table.Page, 1));
-    }
-
-    private bool MayGoDirectly(int firstBlock, int blocks)
-    {
-        if (_blobs.IsIncomplete) { return false; }
-        if (WritesOnce) { return Budget.MayHold(blocks); }
-        // Until the object moves home, its former or promised units count as well. As much space as the log refers to
-        // must stay free: by the time smaller writes have filled it, the log has gone all the way round.
-        return firstBlock % _options.BlocksPerAu == 0 && blocks % _options.BlocksPerAu == 0
-            && _reservations.AvailableAus(0) >= (blocks / _options.BlocksPerAu)
-            + (_options.LogBytes / _options.AuBytes);
     }
 
     /// <summary>Finds pages in consecutive free units, so that each slot that the write covers fills one

@@ -153,7 +153,7 @@ internal sealed partial class ObjectStore
         private bool TryDecode(ReadOnlySpan<byte> value, out OnodeRecord.Header header) =>
             OnodeRecord.TryRead(
                 HistoryRecord.ObjectPart(value), _units, _present, store._options.BlocksPerAu, out header)
-            && header.Version != 0 && (store.WritesOnce || value[0] < PagedRecord.FormatVersion)
+            && header.Version != 0
             && HistoryRecord.TryRead(value, store._onodes.Blocks, _noted, out _stored, out _lostUpTo);
 
         private void Take(ObjectKey key, in OnodeRecord.Header header, ReadOnlySpan<Patch> patches)

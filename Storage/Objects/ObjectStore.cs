@@ -65,6 +65,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
     {
         Invariant.Require(options.ObjectBytes % options.AuBytes == 0);
         Invariant.Require(options.BlocksPerObject <= CrcPageFormat.MaxBlocks);
+        Invariant.Require(options.SlotsPerObject <= PagedRecord.MaxSlots);
         _reactor = reactor;
         _device = device;
         _records = records;
@@ -78,9 +79,8 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
         long objects = Math.Min(options.DataBytes / options.ObjectBytes, 1 << 20);
         _onodes = new OnodeTable(options.SlotsPerObject, options.BlocksPerObject, (int)Math.Max(objects, 64));
         _overlay = new OverlayTable(_onodes, options.SegmentBytes, in geometry, Held);
-        _reservations = new SpaceReservations(_onodes, _overlay, _blobs, options);
+        _reservations = new SpaceReservations(_onodes, _overlay, options);
         Budget = new PageBudget(_blobs, _reservations, _onodes, Held, options);
-        Room = new UnitAccount(_blobs, _reservations, Held, options);
         Scattered = new ScatteredPages(this);
         Rebuild = new PageRebuild(this);
         _gone = new GoneEntries(this);
@@ -104,7 +104,6 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
             reactor, records, _durable, _onodes, Stale, _blobs, LostMarks, LostRanges, options.BlocksPerAu, Settle);
         Repair = new ObjectRepair(
             reactor, new IoGroup(device, this), _onodes, Locator, _blobs, _crcPages, records, Writer, _durable, this);
-        if (options.WritesOnce) { SwitchToWriteOnce(); }
     }
 
     /// <summary>Creates a store on a shard's part and its key-value store.</summary>
@@ -137,7 +136,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
 
     /// <summary>Bytes that data takes, wherever it lies at the moment: allocated, or promised to
     /// data that is still in the log.</summary>
-    public long HeldBytes => Room.TakenBytes - ReplacingBytes;
+    public long HeldBytes => Budget.TakenBytes - ReplacingBytes;
 
     /// <summary>Bytes that are stored twice until the open installations end.</summary>
     public long ReplacingBytes => Budget.Replacing * Units.BlockBytes;
@@ -146,19 +145,13 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
     public long ScatteredBytes => (Scattered.Count + _onodes.PatchCount) * Units.BlockBytes;
 
     /// <summary>Bytes promised to writes that are not home yet, plus the fixed reserve.</summary>
-    public long ReservedBytes => (_reservations.PromisedAus + _options.EffectiveReserveAus) * _options.AuBytes;
+    public long ReservedBytes => ((long)_reservations.Aus + _options.EffectiveReserveAus) * _options.AuBytes;
 
     /// <summary>Bytes that new writes can still get.</summary>
-    public long FreeBytes => Math.Max(0, Room.AvailableBytes);
+    public long FreeBytes => Math.Max(0, Budget.AvailableBytes);
 
     /// <summary>True if more is promised to writes than is free, the reserve apart.</summary>
-    public bool IsOverbooked => Room.AvailableBytes < 0;
-
-    /// <summary>Counts the free space in the way of the present format.</summary>
-    public IRoomAccount Room { get; private set; }
-
-    /// <summary>True if small writes go to single pages, and stay there.</summary>
-    public bool WritesOnce { get; private set; }
+    public bool IsOverbooked => Budget.AvailableBytes < 0;
 
     /// <summary>Called when a write must wait until entries or patches give pages back. Null = none.</summary>
     public Action? OnRoomWanted { get; set; }
@@ -174,7 +167,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
     /// is not durable. Null = none.</summary>
     public Action<Errno>? OnWriteFailed { get; set; }
 
-    /// <summary>The room of a shard that writes once.</summary>
+    /// <summary>Counts the free space.</summary>
     public PageBudget Budget { get; }
 
     /// <summary>What snapshots need of the objects' former contents.</summary>
@@ -285,15 +278,6 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
         return count;
     }
 
-    /// <summary>Lets small writes go to single pages from now on. The shard's superblock must keep out versions that
-    /// do not know them.</summary>
-    public void SwitchToWriteOnce()
-    {
-        Invariant.Require(_options.SlotsPerObject <= PagedRecord.MaxSlots);
-        WritesOnce = Writer.WritesOnce = true;
-        Room = Budget;
-    }
-
     public void Dispose()
     {
         IsDisposed = true;
@@ -341,7 +325,7 @@ internal sealed partial class ObjectStore : IRepairOwner, IRunnable, IDisposable
         if (_reads.Waiting > 0) { _reads.OnReadEnded(); }
     }
 
-    uint IRepairOwner.TryAllocateCrcPage() => Room.HasRoomForCrcPage ? TryAllocatePages(1) : BlobGeometry.None;
+    uint IRepairOwner.TryAllocateCrcPage() => Budget.Free >= 0 ? TryAllocatePages(1) : BlobGeometry.None;
 
     unsafe void IRepairOwner.OnCrcPageReplaced(Onode* onode, TablePage old)
     {

@@ -68,7 +68,7 @@ internal sealed record ObjectStoreOptions
     /// <summary>Time after which freed units that stay unused are discarded on the device.</summary>
     public long TrimPauseNanos { get; init; } = 10 * Units.NanosPerSecond;
 
-    /// <summary>Number of such pauses for which a shard that writes once keeps freed units for overwrites.</summary>
+    /// <summary>Number of such pauses for which a shard keeps freed units for overwrites.</summary>
     public int TrimSpareRounds { get; init; } = 60;
 
     /// <summary>Time without load after which scattered blocks are gathered.</summary>
@@ -77,9 +77,6 @@ internal sealed record ObjectStoreOptions
     /// <summary>Rate of reads and of written blocks that does not count as load. Scrubs stay below it.</summary>
     public int IdleRequestsPerSecond { get; init; } = 200;
 
-    /// <summary>True if the shard has the format in which small writes are written once.</summary>
-    public bool WritesOnce { get; init; }
-
     /// <summary>Returns the options for a shard's part.</summary>
     public static ObjectStoreOptions For(ShardLayout layout) => new()
     {
@@ -87,7 +84,6 @@ internal sealed record ObjectStoreOptions
         DataBytes = layout.DataBytes,
         LogBytes = layout.LogBytes,
         SegmentBytes = layout.SegmentBytes,
-        WritesOnce = layout.WritesOnce,
     };
 
     public int BlocksPerAu => AuBytes / Units.BlockBytes;

@@ -1,5 +1,3 @@
-using System;
-using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Storage.Tables;
 
@@ -8,14 +6,10 @@ namespace Fastblock.Storage.Objects;
 /// <summary>The slots of all objects, and the space that is promised to blocks which are still in the log. A write gets
 /// its promise before it is logged, and its home when it moves, so that the move never lacks room.
 /// <para>Invariant: the counts are those of all objects. Only this class changes a slot or a count.</para></summary>
-internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable overlay, SpaceAllocator space,
-    ObjectStoreOptions options)
+internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable overlay, ObjectStoreOptions options)
 {
     /// <summary>Units that are promised to slots.</summary>
     public uint Aus { get; private set; }
-
-    /// <summary>Checksum pages that are promised to objects.</summary>
-    public uint Pages { get; private set; }
 
     /// <summary>Number of slots with a unit.</summary>
     public long UnitSlots { get; private set; }
@@ -26,17 +20,6 @@ internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable o
     /// <summary>Number of objects with such a slot.</summary>
     public long Objects { get; private set; }
 
-    /// <summary>Units that all promises need, those of pages included.</summary>
-    public long PromisedAus => Aus + PageAusPromised(0);
-
-    /// <summary>True if the object's next write needs the promise of a checksum page.</summary>
-    public static bool NeedsPage(Onode* onode) => !onode->Crcs.Exists && !onode->Is(OnodeFlags.PagePromised);
-
-    /// <summary>Whole units that a new promise can still get; may be negative after forced promises (replay). A shard
-    /// that writes once goes by <see cref="Places.PageBudget"/> instead.</summary>
-    public long AvailableAus(uint newPages) =>
-        (long)space.FreeAus + space.LeavingAus - Aus - PageAusPromised(newPages) - options.EffectiveReserveAus;
-
     /// <summary>Changes what a slot has: a unit, or one of the constants of <see cref="Onode"/>.</summary>
     public void SetSlot(Onode* onode, int slot, uint value)
     {
@@ -46,7 +29,7 @@ internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable o
         Count(onode, value, 1);
     }
 
-    /// <summary>Promises a unit to each unmapped slot in [first, last], and a checksum page if there is none.</summary>
+    /// <summary>Promises a unit to each unmapped slot in [first, last].</summary>
     public void Promise(uint number, int firstSlot, int lastSlot)
     {
         Onode* onode = onodes[number];
@@ -55,19 +38,6 @@ internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable o
         {
             if (units[slot] == Onode.Unmapped) { SetSlot(onode, slot, Onode.Promised); }
         }
-        if (NeedsPage(onode))
-        {
-            onode->Flags |= OnodeFlags.PagePromised;
-            Pages++;
-        }
-    }
-
-    /// <summary>Ends the promise of a checksum page: the object has its own now, or needs none.</summary>
-    public void EndPagePromise(Onode* onode)
-    {
-        if (!onode->Is(OnodeFlags.PagePromised)) { return; }
-        onode->Flags &= ~OnodeFlags.PagePromised;
-        Pages--;
     }
 
     /// <summary>Ends the promises of an object that no block needs.</summary>
@@ -82,7 +52,6 @@ internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable o
                 SetSlot(onode, slot, Onode.Unmapped);
             }
         }
-        if (onode->OverlayCount == 0) { EndPagePromise(onode); }
     }
 
     /// <summary>True if a slot needs its home or its promise: it has a block, at home or in the log.</summary>
@@ -111,12 +80,5 @@ internal sealed unsafe class SpaceReservations(OnodeTable onodes, OverlayTable o
         }
         onode->Mapped += change;
         UnitSlots += Onode.IsUnit(value) ? change : 0;
-    }
-
-    /// <summary>Units that the promised checksum pages need beyond the pages that are free.</summary>
-    private long PageAusPromised(uint newPages)
-    {
-        long missing = Math.Max(0, (long)Pages + newPages - space.Vacancies);
-        return (missing + options.BlocksPerAu - 1) / options.BlocksPerAu;
     }
 }

@@ -211,14 +211,10 @@ internal sealed class StoreBench : ClosedLoop, ILogListener, ILogOwner, IReplayS
         status = _layout.Kv.Commit(_batch, null, out sequence);
     }
 
-    /// <summary>Gives the shard the format of a new OSD, and creates the groups. A read benchmark also writes every
-    /// block once.</summary>
+    /// <summary>Creates the groups. A read benchmark also writes every block once.</summary>
     private async ReactorTask PrepareAsync()
     {
-        Errno placed = await _layout.Layout.SwitchToWriteOnceAsync();
-        if (placed is Errno.None) { placed = await _layout.Log.UsePlacesAsync(_store); }
-        if (placed is not Errno.None) { throw OperatorException.FromErrno(placed, "bench store"); }
-        _store.SwitchToWriteOnce();
+        _layout.Log.UsePlaces(_store);
         ulong last = 0;
         for (uint g = 0; g < Groups; g++)
         {

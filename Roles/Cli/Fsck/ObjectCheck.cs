@@ -45,7 +45,8 @@ internal static class ObjectCheck
             .With("damages", damages).With("moving", bad.Moving)
             .With("left_over", bad.LeftOver)
             .With("used_bytes", store.HeldBytes).With("total_bytes", store.TotalBytes)
-            .With("write_once", volume.WritesOnce ? "yes" : "no").With("patches", store.Onodes.PatchCount)
+            .With("write_once", volume.Has(ShardSuperblock.WriteOnce) ? "yes" : "no")
+            .With("patches", store.Onodes.PatchCount)
             .With("scattered_pages", store.Scattered.Count).With("histories", store.History.Count)
             .With("snapshot_bytes", store.Budget.Kept * Units.BlockBytes));
     }

@@ -16,7 +16,7 @@ namespace Fastblock.Roles.Cli.Fsck;
 /// <summary>The part of <c>fastblock fsck</c> that checks payloads in the data region which no object has taken over
 /// yet. Neither a replay nor the audit of objects reads them.</summary>
 /// <remarks>A block does not count if a later entry writes it again, or if a split has given its object away:
-/// the older format overwrites in place.</remarks>
+/// releases that wrote twice have overwritten such payloads in place.</remarks>
 internal sealed class PlacedPayloadCheck(Reactor reactor, ShardLayout layout, DiskLog log, ObjectStore store)
 {
     private readonly LogEntryBuffer _entry = new();

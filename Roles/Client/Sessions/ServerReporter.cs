@@ -24,10 +24,6 @@ internal sealed class ServerReporter(Reactor reactor, MonClient mons, ConfigRelo
     /// <summary>Adds to each report the images that the server cannot open.</summary>
     public Action<ServerReport>? AddTroubles { get; init; }
 
-    /// <summary>Called once, when the settings of a monitor that knows <c>osd.write_once</c> have been
-    /// applied.</summary>
-    public Action? OnSettingsKnown { get; set; }
-
     public void Start() => reactor.Arm(this, reactor.NowNanos);
 
     public override void OnTimer(long nowNanos) => ReportAsync().Start();
@@ -42,11 +38,6 @@ internal sealed class ServerReporter(Reactor reactor, MonClient mons, ConfigRelo
         {
             _known = list.WantSettings ? null : report.Stamp;
             bool isNews = settings.TakeFromCluster(list.Settings, reply.Revision) || list.WantSettings;
-            if (list.KnowsWriteOnce)
-            {
-                OnSettingsKnown?.Invoke();
-                OnSettingsKnown = null;
-            }
             pause = (isNews ? MinMillis : Math.Clamp(list.NextMs, MinMillis, MaxMillis)) * Units.NanosPerMilli;
         }
         else if (reply.Status is ControlStatus.StatusTimeout or ControlStatus.StatusNoConnection)

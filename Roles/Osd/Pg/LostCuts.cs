@@ -59,7 +59,6 @@ internal sealed class LostCuts(PgReplica pg, PgShard shard, ulong version)
 
     private async ReactorTask<Errno> EmptyAsync(ImageId image, long keptBytes, ulong stamp)
     {
-        if (stamp != 0 && !shard.Format.TryKeepSnapshots()) { return Errno.Again; }
         ObjectStore objects = shard.Objects;
         uint first = pg.Images.FirstBeyond((ulong)keptBytes);
         (long index, long block) = Math.DivRem(keptBytes / Units.BlockBytes, pg.BlocksPerObject);

@@ -39,8 +39,7 @@ internal sealed partial class PgReplica
     {
         _isSalvaged = true;
         await Splits.RemoveStraysAsync();
-        Errno status = await _shard.Format.AllowLostMarksAsync();
-        if (status == Errno.None) { status = await ApplyLeftAsync(); }
+        Errno status = await ApplyLeftAsync();
         if (status != Errno.None) { return status; }
         ulong end = LastKnownIndex;
         LostCuts cuts = new(this, _shard, end + 1);

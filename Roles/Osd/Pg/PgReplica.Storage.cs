@@ -160,15 +160,6 @@ internal sealed partial class PgReplica : ILogListener
     /// <returns>None, or the log's error if it has no room now.</returns>
     public Errno FinishStateTransfer(RaftSnapshotMetadata from)
     {
-        if (Received.Images.Exists(static session => session.Stamp != 0 || session.FellowCount > 0)
-            && !_shard.Format.TryKeepSnapshots())
-        {
-            return Errno.Again;
-        }
-        if (Received.Images is [.., { Image.Value: >= Band.FirstId }] && !_shard.Format.TryKeepSums())
-        {
-            return Errno.Again;
-        }
         if (Received.Images.Exists(static session => session.WithdrawnAt != 0) && !_shard.Format.TryKeepWithdrawals())
         {
             return Errno.Again;

@@ -110,20 +110,12 @@ internal sealed partial class PgReplica : IStateMachine
         }
         if (op.Kind == PgOpKind.Split && Group is not null)
         {
-            return !Splits.IsSound(in op) ? Errno.Invalid : _shard.Format.TryKeepDepths() ? Errno.None : Errno.Again;
-        }
-        // The feature of sums also keeps out the versions that know neither bands nor a Cancel.
-        if ((op.CarriesSums || op.Image >= Band.FirstId || op.Kind == PgOpKind.Cancel) && Group is not null
-            && !_shard.Format.TryKeepSums())
-        {
-            return Errno.Again;
+            return Splits.IsSound(in op) ? Errno.None : Errno.Invalid;
         }
         if (op.Kind == PgOpKind.Withdrawal && Group is not null && !_shard.Format.TryKeepWithdrawals())
         {
             return Errno.Again;
         }
-        bool isNewFormat = entry.Header.Length > PgOpHeader.SizeBytes;
-        if (isNewFormat && Group is not null && !_shard.Format.TryKeepSnapshots()) { return Errno.Again; }
         if (op.Stamp != 0 && op.Kind != PgOpKind.Write && op.HasRange && Group is not null
             && _shard.Objects.History.Keeper.AreDiscardsAhead)
         {
@@ -139,7 +131,7 @@ internal sealed partial class PgReplica : IStateMachine
     public bool TryAllocateDirect(in EntryView entry, out LogLocation at)
     {
         at = default;
-        return _shard.Space.HasRoomToSpare(entry.PayloadBytes)
+        return !_shard.Space.IsHostFull
             && PgOpHeader.TryRead(entry.Header, BlocksPerObject, out PgOpHeader op) &&
             op.Kind == PgOpKind.Write && _shard.Objects.TryAllocateDirect(op.FirstBlock, op.Blocks, out at);
     }

@@ -55,7 +55,6 @@ internal abstract class PgShard
         Repairs = new BlockRepair(this, log);
         Scrubs = new ScrubDriver(this, options, log);
         Recovery = new ShardRecovery(this, options, owner);
-        Sums = new ShardSums(this);
     }
 
     /// <summary>Number of the shard in its OSD.</summary>
@@ -96,8 +95,6 @@ internal abstract class PgShard
     public LeaderGates Gates { get; }
 
     public MaskCache Masks { get; } = new();
-
-    public ShardSums Sums { get; }
 
     /// <inheritdoc cref="OsdOptions.MaxAnswerBytes"/>
     public int MaxAnswerBytes => _options.MaxAnswerBytes;

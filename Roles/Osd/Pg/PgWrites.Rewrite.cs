@@ -97,8 +97,7 @@ internal sealed partial class PgWrites
         }
         op.Header.Flags = PgOpHeader.FirstBlockInPayload;
         op.Payload = buffer;
-        uint crc = Crc32C.Compute(buffer.Span(0, Units.BlockBytes));
-        op.PayloadCrcs[0] = _shard.Sums.AreWanted ? BlockSum.Of(buffer.Span(0, Units.BlockBytes), crc) : crc;
+        op.PayloadCrcs[0] = BlockSum.Of(buffer.Span(0, Units.BlockBytes));
         op.Stage = WriteOp.OpStage.Ready;
         Propose(op);
     }

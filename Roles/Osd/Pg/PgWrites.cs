@@ -335,7 +335,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
         if (op.Link is not null && op.Header.Blocks > 0 && !TryAdmit(op)) { return; }
         long freeBytes = _shard.Objects.FreeBytes;
         _pg.Stamps.Choose(ref op.Header);
-        _shard.Sums.Seal(op);
+        op.Seal();
         ReadOnlySpan<byte> header = op.Fellows is null ? op.Header.Bytes : op.Header.WithFellows(op.Fellows);
         Errno status = _pg.Group.TryPropose(header, op.Payload, op.Header.PayloadBlocks * Units.BlockBytes,
             op.PayloadCrcs, op.Ticket, out _);

@@ -120,7 +120,7 @@ internal sealed class WriteOp
     public WriteOp? Next { get; set; }
     public WriteOp? Previous { get; set; }
 
-    /// <summary>CRC-32C of each block of <see cref="Payload"/>, until <see cref="ShardSums.Seal"/>.</summary>
+    /// <summary>CRC-32C of each block of <see cref="Payload"/>, until <see cref="Seal"/>.</summary>
     public Span<uint> PayloadCrcs => _crcs.AsSpan(0, Header.PayloadBlocks);
 
     /// <summary>All CRC slots: while the request is being checked, the size of the entry's payload may still be
@@ -133,6 +133,21 @@ internal sealed class WriteOp
     public bool LastBlockIsPartial => Header.Blocks > 1 && LastBlockIsCut;
 
     private bool LastBlockIsCut => EndBytes % Units.BlockBytes != 0;
+
+    /// <summary>Turns the CRC of each block into its <see cref="BlockSum"/>, before the entry is proposed. A further
+    /// call does nothing.</summary>
+    public void Seal()
+    {
+        if (Header.PayloadBlocks == 0 || Header.CarriesSums) { return; }
+        Header.Flags |= PgOpHeader.HasSums;
+        // A rewrite has chosen its checksum, of either kind.
+        if (Rewrite is not null || Sabotage.Is(SabotageKind.PlainSums)) { return; }
+        Span<uint> crcs = PayloadCrcs;
+        for (int i = 0; i < crcs.Length; i++)
+        {
+            crcs[i] = BlockSum.Of(Payload!.Span(i * Units.BlockBytes, Units.BlockBytes), crcs[i]);
+        }
+    }
 
     /// <summary>True if existing data must be read before the operation can be logged.</summary>
     public bool NeedsMerge =>

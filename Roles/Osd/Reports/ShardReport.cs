@@ -22,12 +22,6 @@ internal sealed record ShardReport(
     /// <summary>Time at which the shard last refused a client for lack of space; null = never.</summary>
     public long? RefusedForRoomAtNanos { get; init; }
 
-    /// <summary>True if the shard has the format that writes small writes once.</summary>
-    public bool WritesOnce { get; init; }
-
-    /// <summary>True if the shard has switched its checksums.</summary>
-    public bool KeepsSums { get; init; }
-
     public ShardRecords? Records { get; init; }
 
     /// <summary>The images that take the most room in the PGs that the shard leads.</summary>

@@ -122,9 +122,6 @@ internal sealed record OsdOptions
     /// <inheritdoc cref="Fastblock.Storage.Objects.ObjectStoreOptions.CrcCacheBytes"/>
     public long ChecksumCacheBytes { get; init; } = 64 * Units.MiB;
 
-    /// <summary>Devices that get the format in which small writes are written once.</summary>
-    public WriteOnceMode WriteOnce { get; init; }
-
     /// <summary>Lower limit of a shard's reserve, which new data never takes.</summary>
     public long LeastReserveBytes { get; init; } = 4 * Units.MiB;
 
@@ -161,7 +158,6 @@ internal sealed record OsdOptions
         OutlierNanos = osd.OutlierMillis * Units.NanosPerMilli,
         ShareDelayNanos = osd.ShareDelayMicros * Units.NanosPerMicro,
         MaxRecoveries = osd.MaxRecoveries,
-        WriteOnce = osd.WriteOnce,
         RecoveryFloorBytesPerSecond = osd.RecoveryMinMibPerSecond * Units.MiB,
         RecoverySlowdownPercent = osd.RecoverySlowdownPercent,
     };

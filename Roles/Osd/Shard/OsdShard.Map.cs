@@ -62,8 +62,6 @@ internal sealed partial class OsdShard
         if (delta.Full || delta.Cluster) { Host.DropTooOldPeers(); }
         MapCopy?.OnMapChanged(delta);
         if (Keys is not null && (delta.Full || delta.Cluster || delta.Clients.Count > 0)) { RecheckClients(); }
-        if (Map.Cluster?.Has(ClusterFlag.Snapshots) is true) { _ = Format.TryKeepSnapshots(); }
-        Sums.OnMapChanged();
         Gates.OnMapChanged(delta);
         Snapshots.OnMapChanged(delta);
         bool mayFree = TakeUnfreed(delta);
@@ -241,7 +239,6 @@ internal sealed partial class OsdShard
     {
         if (!Map.TryGetPool(info.Id.Pool, out PoolInfo? pool)) { return null; }
         ForkRecord depth = new(Sabotage.Is(SabotageKind.JoinerForks) ? 0 : info.Depth);
-        if (depth != default && !Format.TryKeepDepths()) { return null; }
         int blocks = pool.ObjectBytes / Units.BlockBytes;
         Span<byte> key = stackalloc byte[PgKeys.StateBytes];
         PgKeys.Meta(info.Id, key);

@@ -95,13 +95,11 @@ internal sealed partial class OsdShard
     {
         MeasureRoom();
         ProposePurges();
-        Space.RegainRoom();
         DeleteRemovedSessions();
         Census.Tend();
         TendPages();
         Objects.Blobs.SweepIfShort();
         Host.Grants.Tend();
-        Format.Follow(_options.WriteOnce);
         Pairs.Look();
         Copies.Tend();
         if (_awaitsVoters)
@@ -132,8 +130,6 @@ internal sealed partial class OsdShard
         {
             HasNoRoom = hasNoRoom,
             RefusedForRoomAtNanos = RefusedForRoomAtNanos,
-            WritesOnce = Objects.WritesOnce,
-            KeepsSums = Format.KeepsSums,
             Records = LastRecords = RecordMeter.Measure(this, Replicas.Values, hasNoRoom),
             Room = Space.Device,
             LargestImages = ImageRoom.CountOn(LedPgs),

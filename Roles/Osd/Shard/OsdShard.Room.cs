@@ -28,13 +28,12 @@ internal sealed partial class OsdShard
             + $"has {room.FreeBytes / Units.MiB} MiB free: only that much counts as free space of this OSD");
     }
 
-    /// <summary>Lets a store that writes once take back the pages that it has lent, and tidy up.
+    /// <summary>Lets the store take back the pages that it has lent, and tidy up.
     /// Called with every report, and when a write waits for room.</summary>
     private void TendPages()
     {
         Space.LimitLending();
         Objects.LoadWatch.Sample();
-        if (!Objects.WritesOnce) { return; }
         SharedLog.WakeCleaner();
         _tidier!.Look();
         Objects.History.Trimmer.Look();

@@ -4,6 +4,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Raft.Host;
 using Fastblock.Raft.Host.Records;
+using Fastblock.Roles.Migration;
 using Fastblock.Roles.Osd.Outliers;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Pg.Splits;
@@ -41,8 +42,8 @@ internal sealed partial class OsdShard
                 $"the device has grown to {Device.SizeBytes / Units.MiB} MiB, and this OSD continues with "
                     + $"{label.UsedBytes / Units.MiB} MiB of it: see 'fastblock osd grow {label.NodeId}'");
         }
-        Errno marked = await ShardFormat.MarkNewAsync(Layout, _options.WriteOnce);
-        if (marked != Errno.None) { return $"shard {Index}: its superblock cannot be written ({marked})"; }
+        Errno migrated = await ShardMigration.RunAsync(Layout);
+        if (migrated != Errno.None) { return $"shard {Index}: its superblock cannot be written ({migrated})"; }
         ReserveLog();
         Kv = new KvStore();
         RaftReplay replay = new();
@@ -64,18 +65,16 @@ internal sealed partial class OsdShard
             OnWriteFailed = OnDeviceFailed,
             OnRoomWanted = TendPages,
         };
-        Format = new ShardFormat(Index, Layout, Objects, Log, OnDeviceFailed);
+        Format = new ShardFormat(Layout, OnDeviceFailed);
         Space = new ShardSpace(Objects, SharedLog, Kv, Identity.Shards, _options.LeastReserveBytes);
         MeasureRoom();
-        Format.RecallLostMarks();
         Mover = new ObjectMover(Objects);
         _tidier = new ObjectTidier(Objects, Mover);
         ObjectLoadResult? objects =
             SharedLog.IsDamaged ? await Objects.LoadWholeAsync(null, newestFirst: true) : Objects.Load();
         await NoteDamageAsync(replay);
         if (objects is not { } loaded) { return $"shard {Index}: the device cannot be read"; }
-        Errno placed = await SharedLog.UsePlacesAsync(Objects);
-        if (placed != Errno.None) { return $"shard {Index}: its superblock cannot be written ({placed})"; }
+        SharedLog.UsePlaces(Objects);
         if (loaded.Damaged > 0)
         {
             Corruptions += (int)loaded.Damaged;

@@ -211,9 +211,6 @@ internal sealed partial class OsdShard : PgShard, IIterationHook, IDisposable
         Outliers.FloorNanos = options.OutlierNanos;
     }
 
-    /// <summary>Called once, when <see cref="Tune"/> has brought the settings that the monitors keep.</summary>
-    public void OnSettingsKnown() => Format.OnSettingsKnown(_options.WriteOnce);
-
     /// <summary>Called when an operation of a client has ended.</summary>
     public override void OnClientOp(PgId pg, string what, ObjectId target, in ServerTimes times)
     {

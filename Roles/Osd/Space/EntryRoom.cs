@@ -68,7 +68,7 @@ internal sealed class EntryRoom(PgId pg, ObjectStore objects, ShardSpace space, 
         RoomCost whole = cost with { KeptPages = cost.KeptPages + uncovered };
         // The entry is cheaper once the discards before it are applied.
         if (uncovered > 0 && standing is EntryStanding.Proposed
-            && (!space.Fits(in whole, RoomPurpose.Data) || objects.Room.Admit(in whole) != Errno.None))
+            && (!space.Fits(in whole, RoomPurpose.Data) || objects.Budget.Admit(in whole) != Errno.None))
         {
             return Errno.Again;
         }

@@ -20,7 +20,6 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     private const int BeyondRoomParts = 16;
 
     private long _beyondRoomBytes;
-    private long _heldByLog;
     private bool _hasRefused;
 
     /// <summary>Free bytes that the file system could not hold even if no other shard took any.</summary>
@@ -97,12 +96,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
 
     /// <summary>True if a change leaves the floor of its purpose free.</summary>
     public bool Fits(in RoomCost cost, RoomPurpose purpose) =>
-        cost.IsNothing || objects.Room.AvailableBytes - objects.Room.BytesOf(in cost) >= FloorOf(purpose);
-
-    /// <summary>True if a write may take a new place before the log releases the old one. Writes must never fill the
-    /// shard that way. A store that writes once sees to that itself.</summary>
-    public bool HasRoomToSpare(int bytes) => !IsHostFull && (objects.WritesOnce
-        || (bytes >= objects.Options.AuBytes && FreeBytes > ReserveBytes + log.TotalBytes));
+        cost.IsNothing || objects.Budget.AvailableBytes - objects.Budget.BytesOf(in cost) >= FloorOf(purpose);
 
     /// <summary>Returns true if an entry that its PG needs may be taken although the store has no room for its blocks.
     /// They stay in the log, which is not cleaned beyond them until a trim has made room.</summary>
@@ -119,7 +113,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
     /// <summary>Notes an entry that does not fit.</summary>
     public void OnWanted(in RoomCost cost, RoomPurpose purpose)
     {
-        _wantedBytes = Math.Max(_wantedBytes, FloorOf(purpose) + objects.Room.BytesOf(in cost));
+        _wantedBytes = Math.Max(_wantedBytes, FloorOf(purpose) + objects.Budget.BytesOf(in cost));
         _latelyWantedBytes = Math.Max(_latelyWantedBytes, _wantedBytes);
     }
 
@@ -141,7 +135,7 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
         if (_beyondRoomBytes > 0 && objects.FreeBytes > _unbackedBytes) { _beyondRoomBytes = 0; }
     }
 
-    /// <summary>Tells a store that writes once how many pages it may lend.</summary>
+    /// <summary>Tells the store how many pages it may lend.</summary>
     public void LimitLending()
     {
         objects.Budget.KeptFree = (ReserveBytes + MissingBytes) / Units.BlockBytes;
@@ -149,18 +143,4 @@ internal sealed class ShardSpace(ObjectStore objects, DiskLog log, KvStore recor
         objects.Budget.IsStorageScarce = Device.IsScarce;
         objects.Blobs.UnbackedAus = objects.Budget.IsThin ? objects.Budget.KeptFree / objects.Options.BlocksPerAu : 0;
     }
-
-    /// <summary>Makes the log release the space of large writes, even of trimmed ones. A full shard takes no writes
-    /// that would make the log wrap around, so it cannot wait for that. Once is enough until something has
-    /// changed.</summary>
-    public void RegainRoom()
-    {
-        long held = IsFull ? objects.Room.HeldByLogBytes : 0;
-        // The newest segment stays, and accounts for no more than its own size.
-        if (held > log.SegmentBytes && held != _heldByLog) { log.CleanOnce(); }
-        _heldByLog = held;
-    }
-
-    /// <summary>Called when a state transfer has let the log go: the space that it held may now be freed.</summary>
-    public void OnLogUnpinned() => _heldByLog = 0;
 }

@@ -291,8 +291,7 @@ internal sealed class Completion
     {
         string[] names =
         [
-            .. Enum.GetNames<LogLevel>(), .. Enum.GetNames<WaitStrategy>(), .. Enum.GetNames<WriteOnceMode>(),
-            .. Enum.GetNames<FullPolicy>(),
+            .. Enum.GetNames<LogLevel>(), .. Enum.GetNames<WaitStrategy>(), .. Enum.GetNames<FullPolicy>(),
         ];
         foreach (string name in names)
         {

@@ -105,10 +105,6 @@ internal static class ConfigSchema
             "Memory of a shard for the checksums and places of what is read often, in MiB: 1 for each GiB, or 2 "
                 + "after small writes. A read that misses them takes a second one from the device.", 1, 1_048_576,
             c => c.Osd.ChecksumCacheMib, (c, v) => c with { Osd = c.Osd with { ChecksumCacheMib = (int)v } }),
-        ConfigKey.Choice("osd", "write_once",
-            "Devices that get the format in which small writes are written once: new, all or none. There is no way "
-                + "back, and versions before 0.3.0 refuse such a device.",
-            c => c.Osd.WriteOnce, (c, v) => c with { Osd = c.Osd with { WriteOnce = v } }),
         ConfigKey.Integer("osd", "slow_op_ms",
             "Clients' reads and writes that take so many milliseconds here get a line in the log, one a second at "
                 + "most; 0 = none does.", 0, 3_600_000,

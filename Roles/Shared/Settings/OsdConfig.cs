@@ -47,9 +47,6 @@ internal sealed record OsdConfig
     /// <summary>Memory of a shard for cached checksums and places.</summary>
     public int ChecksumCacheMib { get; init; } = 64;
 
-    /// <summary>Devices that get the format in which small writes are written once.</summary>
-    public WriteOnceMode WriteOnce { get; init; }
-
     /// <summary>Duration from which a client's operation gets a line in the log; 0 = never.</summary>
     public int SlowOpMillis { get; init; } = 1000;
 

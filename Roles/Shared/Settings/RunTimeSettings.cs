@@ -25,7 +25,7 @@ internal static class RunTimeSettings
     [
         "osd.spin_us", "osd.scrub_interval_h", "osd.scrub_mib_per_s", "osd.max_recoveries",
         "osd.recovery_min_mib_per_s", "osd.recovery_slowdown_percent", "osd.slow_op_ms", "osd.outlier_ms",
-        "osd.write_once", "osd.share_delay_us",
+        "osd.share_delay_us",
     ];
 
     private static readonly string[] All =

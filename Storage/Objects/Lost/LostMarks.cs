@@ -25,9 +25,6 @@ internal sealed unsafe class LostMarks(OnodeTable onodes, OverlayTable overlay, 
     /// <summary>Lost blocks of each object, one bit each, by the address of its onode.</summary>
     private readonly Dictionary<nint, ulong[]> _lost = [];
 
-    /// <summary>True if the shard's superblock keeps out versions that do not know the marks.</summary>
-    public bool AreAllowed { get; set; }
-
     /// <summary>Marks the holes among an object's first blocks, in memory.</summary>
     /// <returns>The number of new marks.</returns>
     public int AddHoles(uint number, int blocks)

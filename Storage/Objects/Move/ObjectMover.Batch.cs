@@ -35,9 +35,6 @@ internal sealed unsafe partial class ObjectMover
     private bool _hasDamage; // a copied block does not match its checksum
     private readonly List<uint> _replacedPatches = [];
 
-    /// <summary>True if the shard wrote once when the batch was chosen.</summary>
-    private bool _writesOnce;
-
     private Span<BlockMove> MovesOf(in MovingObject moving) => _moves.AsSpan(moving.FirstMove, moving.Moves);
 
     /// <summary>Gives every move a page. A further call continues where the last one stopped.</summary>
@@ -48,27 +45,9 @@ internal sealed unsafe partial class ObjectMover
             Span<BlockMove> moves = MovesOf(in moving);
             for (int i = 0; i < moves.Length; i++)
             {
-                if (moves[i].Page != BlobGeometry.None) { continue; }
-                bool isPlaced = _writesOnce ? TryPlaceInPage(in moving, moves[i..])
-                    : TryPlaceInUnit(in moving, ref moves[i]);
-                if (!isPlaced) { return false; }
+                if (moves[i].Page == BlobGeometry.None && !TryPlaceInPage(in moving, moves[i..])) { return false; }
             }
         }
-        return true;
-    }
-
-    /// <summary>Places a block in the unit of its slot, as a shard does that does not write once.</summary>
-    private bool TryPlaceInUnit(in MovingObject moving, ref BlockMove move)
-    {
-        int slot = move.Block / _options.BlocksPerAu;
-        if (moving.Fold!.Slots[slot] >= Onode.Promised)
-        {
-            uint au = _store.Blobs.TryAllocateAu();
-            if (au == BlobGeometry.None) { return false; }
-            _store.Reservations.SetSlot(_store.Onodes[moving.Onode], slot, au);
-            moving.Fold.SetUnit(slot, au);
-        }
-        move.Page = moving.Fold.PageOf(move.Block);
         return true;
     }
 
@@ -240,7 +219,7 @@ internal sealed unsafe partial class ObjectMover
     }
 
     /// <summary>Ends the batch. After a success the overlay forgets the blocks that are home. After a failure
-    /// everything is as before, except that some units are already mapped.</summary>
+    /// everything is as before.</summary>
     private void EndBatch(bool moved)
     {
         EndFolds(isRecorded: false);

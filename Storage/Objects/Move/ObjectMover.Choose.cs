@@ -108,8 +108,7 @@ internal sealed unsafe partial class ObjectMover
         numbers.RemoveRange(left, numbers.Count - left);
     }
 
-    private void BeginBatch() =>
-        (_objectCount, _moveCount, _copyCount, _foldCount, _writesOnce) = (0, 0, 0, 0, _store.WritesOnce);
+    private void BeginBatch() => _objectCount = _moveCount = _copyCount = _foldCount = 0;
 
     private bool HasPlace() => _objectCount < _objects.Length && _foldCount < _options.MoveObjects
         && _copyCount + _keeps.CopyCount < _options.MoveBlocks
@@ -128,7 +127,7 @@ internal sealed unsafe partial class ObjectMover
         bool prefersOwnPages = _kind is MoveKind.Home or MoveKind.Fold && _copyCount > copies
             && (_store.Budget.Lendable < _copyCount || _store.FoldsEarly);
         bool folds = _kind is not MoveKind.Home || KeepMover.MustFold(onode) || (moves > 0
-            && (!_writesOnce || prefersOwnPages || onode->PatchCount + moves > Patch.Most || _store.FoldsEarly));
+            && (prefersOwnPages || onode->PatchCount + moves > Patch.Most || _store.FoldsEarly));
         _objects[_objectCount++] = new MovingObject
         {
             Onode = number,
@@ -143,8 +142,7 @@ internal sealed unsafe partial class ObjectMover
 
     private void AddMoves(OverlayEntry* entry)
     {
-        bool stays = entry->LogBlock >= _dataFrom && _store.Held.BeginMove(entry->LogBlock - _dataFrom, entry->Blocks)
-            && (_writesOnce || entry->Blocks == _options.BlocksPerAu);
+        bool stays = entry->LogBlock >= _dataFrom && _store.Held.BeginMove(entry->LogBlock - _dataFrom, entry->Blocks);
         ReadOnlySpan<uint> crcs = _store.Overlay.CrcsOf(entry);
         for (int i = 0; i < crcs.Length; i++)
         {

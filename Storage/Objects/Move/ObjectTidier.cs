@@ -80,7 +80,7 @@ internal sealed class ObjectTidier(ObjectStore store, ObjectMover mover)
 
     private bool HasHiddenBlocks => store.History.Keeper.HidingObjects > 0;
 
-    private bool MayMove => !_isStopped && !store.IsDisposed && store.WritesOnce && !store.Blobs.IsIncomplete
+    private bool MayMove => !_isStopped && !store.IsDisposed && !store.Blobs.IsIncomplete
         && store.Records.HasRoomToSpare;
 
     private bool MayGoOn(MoveKind kind) => MayMove && kind switch

@@ -222,9 +222,7 @@ internal sealed unsafe class ObjectFold : IDisposable
         _store.Scattered.Count += _moreEntries;
         _store.History.Leaks.AddAtMost(BitOperations.PopCount(LostSlots) * _geometry.PagesPerAu);
         if (NewPlaces.Exists) { _store.CrcPages.Put(NewPlaces.Page, _memory + CrcPageFormat.Bytes); }
-        if (!NewCrcs.Exists) { return; }
-        _store.CrcPages.Put(NewCrcs.Page, _memory);
-        _store.Reservations.EndPagePromise(onode);
+        if (NewCrcs.Exists) { _store.CrcPages.Put(NewCrcs.Page, _memory); }
     }
 
     /// <summary>Frees what was replaced, or without a <see cref="Switch"/> the pages of the new tables.</summary>

@@ -4,14 +4,13 @@ using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Storage.Objects.Places;
 
-/// <summary>The room of a shard that writes once, in pages (docs/design/object-store.md).
+/// <summary>The room of a shard, in pages (docs/design/object-store.md).
 /// <para>Each slot with data or a promise <em>takes</em> the pages of a unit, wherever its blocks lie, and each object
 /// two more for its tables. Pages that entries hold and pages of patches come on top, until the log is cleaned and the
 /// patches are folded. They are only <em>borrowed</em> from what is free, and are called back when that gets short.
 /// Nothing is taken or borrowed beyond <see cref="Spare"/>, so a move home always finds its pages.</para></summary>
 internal sealed class PageBudget(
     SpaceAllocator space, SpaceReservations slots, OnodeTable onodes, HeldPages held, ObjectStoreOptions options)
-    : IRoomAccount
 {
     /// <summary>Pages for the tables of an object.</summary>
     public const int TablePages = 2;
@@ -92,19 +91,17 @@ internal sealed class PageBudget(
         return room >= options.LogBytes / Units.BlockBytes / LeastLogShare && (held.Count + pages) * 4 <= room * 3;
     }
 
+    /// <summary>Bytes that new writes can still get; negative if more is promised than is free.</summary>
     public long AvailableBytes => Free * Units.BlockBytes;
 
+    /// <summary>Bytes that are allocated, or promised to data that is still in the log.</summary>
     public long TakenBytes => Taken * Units.BlockBytes;
 
-    /// <remarks>The pages of entries are only borrowed, and count as free.</remarks>
-    public long HeldByLogBytes => 0;
-
-    public bool HasRoomForCrcPage => Free >= 0;
-
-    public long TurnoverAus => space.UsedPages / _unitPages;
-
+    /// <summary>Returns the bytes by which a change lowers <see cref="AvailableBytes"/>.</summary>
     public long BytesOf(in RoomCost cost) => PagesOf(in cost) * Units.BlockBytes;
 
+    /// <summary>Tells whether a change fits.</summary>
+    /// <returns>None; Again = when borrowed pages are back; NoSpace.</returns>
     public Errno Admit(in RoomCost cost)
     {
         long pages = PagesOf(in cost);
@@ -113,22 +110,6 @@ internal sealed class PageBudget(
         // their pages may stay borrowed.
         return Spare + Emptied >= pages || Free >= pages + (options.SegmentBytes / Units.BlockBytes) ? Errno.Again
             : Errno.NoSpace;
-    }
-
-    /// <remarks>A unit that an entry holds is counted twice: as taken, and as borrowed.</remarks>
-    public bool CanTradeForPromise(PageRun unit) => true;
-
-    public RoomCost CostOfInstalledSlot(bool isFirst) => new(1, NeedsTables: isFirst, 0);
-
-    public bool TryPlaceInstalledSlot(out uint home)
-    {
-        home = InFreeUnits == 0 ? BlobGeometry.None : space.TryAllocateAu();
-        if (home == BlobGeometry.None)
-        {
-            Reached.Mark("objects: an installation finds no whole unit");
-            home = Onode.Scattered;
-        }
-        return true;
     }
 
     private long PagesOf(in RoomCost cost) =>

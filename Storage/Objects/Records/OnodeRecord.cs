@@ -22,7 +22,7 @@ namespace Fastblock.Storage.Objects.Records;
 //              block maps (flag clear)   for each slot named, in order, (blocks per unit + 7) / 8 bytes,
 //                                        bit b = block b has data
 //
-// An object with patches or scattered slots has format 2 instead: see PagedRecord. HistoryRecord wraps both.
+// An object with patches, scattered slots or many runs has format 2 instead: see PagedRecord. HistoryRecord wraps both.
 //
 // Purge record: key 'x' | group u64 big-endian | image u64 big-endian, value: format u8 = 1, 7 zeros, Raft index u64.
 
@@ -102,10 +102,9 @@ internal static class OnodeRecord
     /// <summary>Encodes a record. Slots without a unit, or without any block present, are left out.</summary>
     /// <param name="units">One unit per slot.</param>
     /// <param name="present">One bit per block.</param>
-    /// <param name="writesOnce">True if the shard allows format 2. It is then also taken where it is shorter.</param>
     /// <returns>Bytes written to <paramref name="into"/>.</returns>
     public static int Write(in Header header, ReadOnlySpan<uint> units, ReadOnlySpan<ulong> present, int blocksPerUnit,
-        Span<byte> into, ReadOnlySpan<Patch> patches = default, bool writesOnce = false)
+        Span<byte> into, ReadOnlySpan<Patch> patches = default)
     {
         if (!patches.IsEmpty || units.ContainsAnyInRange(Onode.Scattered, Onode.Patched))
         {
@@ -136,7 +135,7 @@ internal static class OnodeRecord
             at += RunBytes;
             runs++;
         }
-        if (writesOnce && runs > RunsOfShorterFormat)
+        if (runs > RunsOfShorterFormat)
         {
             return PagedRecord.Write(in header, units, present, blocksPerUnit, patches, into);
         }

@@ -33,9 +33,6 @@ internal sealed class RecordWriter(
     private ulong _lastSequence;
     private bool _flushing;
 
-    /// <summary>True if the shard's format allows a <see cref="PagedRecord"/> wherever it is shorter.</summary>
-    public bool WritesOnce { get; set; }
-
     /// <summary>True while a move home is running. The log may be full until the move ends. The move also waits for
     /// records that free space, so all records may then use the cleaner's room.</summary>
     public bool CleanerWaits { get; set; }
@@ -103,8 +100,7 @@ internal sealed class RecordWriter(
             new ReadOnlySpan<ulong>(onodes.Present(onode), onodes.MapWords),
             blocksPerUnit,
             _record.AsSpan(bytes),
-            onode->Patches,
-            WritesOnce);
+            onode->Patches);
         return records.TryPut(key, _record.AsSpan(0, bytes));
     }
 

@@ -27,9 +27,6 @@ internal enum OnodeFlags : ushort
     /// the last reservation goes.</summary>
     LoosePromises = 16,
 
-    /// <summary>One checksum page is promised to the object.</summary>
-    PagePromised = 32,
-
     /// <summary>The object is newer than its record in ways that no overlay entry shows
     /// (discards). It is in the stale list.</summary>
     Stale = 64,

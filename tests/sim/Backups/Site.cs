@@ -70,7 +70,6 @@ internal sealed class Site : ClusterScenario
     /// <summary>Builds the cluster, and adds the repository.</summary>
     public void Open()
     {
-        foreach (OsdNode osd in Osds) { osd.WriteOnce = WriteOnceMode.All; }
         Build();
         RepoRecord repo = new() { Name = RepoName, Uuid = _scenario.Access.Uuid, Location = "/far" };
         Insist(new() { RepoAdd = new() { Repo = repo, Access = _scenario.Access } });

@@ -24,7 +24,6 @@ internal sealed class FamilyRig : FamilyScenario, IDisposable
     public FamilyRig(bool hasLeases = false) : base(new SimWorld(6),
         draw => draw with { Shards = 1, Lease = hasLeases, DriftPpm = 0, MaxOps = 256, ObjectBytes = 4 << 20 })
     {
-        foreach (OsdNode osd in Osds) { osd.WriteOnce = WriteOnceMode.All; }
         Build();
         BeginWork();
         World.RunFor(3 * Units.NanosPerSecond); // the records of the new PGs come to rest

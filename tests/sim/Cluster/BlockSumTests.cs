@@ -14,8 +14,8 @@ using Xunit;
 
 namespace Fastblock.Tests.Sim.Cluster;
 
-/// <summary>Goal: a device that loses the write of a block that checks itself is found out, and no sum reaches a device
-/// that older versions would open.</summary>
+/// <summary>Goal: a device that loses the write of a block that checks itself is found out, also if the block has the
+/// plain CRC of an older release.</summary>
 public sealed class BlockSumTests
 {
     private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
@@ -23,14 +23,14 @@ public sealed class BlockSumTests
     [Theory]
     [InlineData(4096, true)]
     [InlineData(512, false)]
-    public void A_read_does_not_return_the_contents_from_before_a_lost_write(int pieceBytes, bool writesOnce)
+    public void A_read_does_not_return_the_contents_from_before_a_lost_write(int pieceBytes, bool lendsPages)
     {
         Run();
         _ = Defect.MustBeNoticed(SabotageKind.PlainSums, "older contents", Run);
 
         void Run()
         {
-            using OnePg pg = new(1, writesOnce ? WriteOnceMode.New : WriteOnceMode.None);
+            using OnePg pg = new(1, lendsPages);
             byte[] newest = LoseWrite(pg, pg.Leader, pieceBytes);
             Assert.Equal(DataStatus.Ok, pg.Ask(9, shard => pg.Client.Read(shard, 9, blocks: 1)));
             Assert.True(newest.SequenceEqual(pg.Client.LastData), "the read has older contents");
@@ -57,7 +57,7 @@ public sealed class BlockSumTests
 
         static void Run()
         {
-            using OnePg pg = new(2, hasSums: false);
+            using OnePg pg = new(2, isUpgraded: false);
             byte[] newest = LoseWrite(pg, pg.Leader, Units.BlockBytes);
             pg.IsUpgraded = true;
             pg.World.RunFor(10 * Units.NanosPerSecond);
@@ -70,7 +70,7 @@ public sealed class BlockSumTests
     [Fact]
     public void The_scrub_after_an_upgrade_waits_for_every_replica()
     {
-        using OnePg pg = new(2, hasSums: false);
+        using OnePg pg = new(2, isUpgraded: false);
         byte[] newest = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
         pg.Followers[0].Host.Kill();
         pg.IsUpgraded = true;
@@ -89,7 +89,7 @@ public sealed class BlockSumTests
 
         static void Run()
         {
-            using OnePg pg = new(2, hasSums: false);
+            using OnePg pg = new(2, isUpgraded: false);
             byte[] block = SelfCheckedBlock.Of(1);
             Write(pg, 1, block);
             Upgrade(pg);
@@ -107,7 +107,7 @@ public sealed class BlockSumTests
 
         static void Run()
         {
-            using OnePg pg = new(2, hasSums: false);
+            using OnePg pg = new(2, isUpgraded: false);
             byte[] newest = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
             Assert.Equal(DataStatus.Ok, pg.Ask(4, shard => pg.Client.WriteBlocks(shard, 3, 64, firstBlock: 64)));
             pg.IsUpgraded = true;
@@ -134,7 +134,7 @@ public sealed class BlockSumTests
 
         void Run()
         {
-            using OnePg pg = new(2, WriteOnceMode.All, hasSums: false);
+            using OnePg pg = new(2, isUpgraded: false);
             byte[] newest = LoseWrite(pg, isOfLeader ? pg.Leader : pg.Followers[0], Units.BlockBytes);
             AdminNode admin = new(pg, "backup");
             admin.Start();
@@ -154,14 +154,14 @@ public sealed class BlockSumTests
     [InlineData(true, 4096, true)]
     [InlineData(false, 512, true)]
     [InlineData(true, 512, false)]
-    public void A_scrub_repairs_a_lost_write_from_before_the_switch(bool isOfLeader, int pieceBytes, bool writesOnce)
+    public void A_scrub_repairs_a_lost_write_with_a_plain_CRC(bool isOfLeader, int pieceBytes, bool lendsPages)
     {
         Run();
         _ = Defect.MustBeNoticed(SabotageKind.ScrubTrustsPlainCrcs, "older contents", Run);
 
         void Run()
         {
-            using OnePg pg = new(2, writesOnce ? WriteOnceMode.New : WriteOnceMode.None, hasSums: false);
+            using OnePg pg = new(2, lendsPages, isUpgraded: false);
             byte[] newest = LoseWrite(pg, isOfLeader ? pg.Leader : pg.Followers[0], pieceBytes);
             Upgrade(pg);
             Assert.True(pg.Osds.All(osd => newest.SequenceEqual(StoredOn(osd))), "a replica has older contents");
@@ -172,14 +172,26 @@ public sealed class BlockSumTests
     }
 
     [Fact]
-    public void Three_versions_of_a_block_from_before_the_switch_are_reported_and_stay()
+    public void Three_versions_of_a_block_with_a_plain_CRC_are_reported_and_stay()
     {
-        using OnePg pg = new(2, hasSums: false);
+        using OnePg pg = new(2, isUpgraded: false);
         _ = LoseWrite(pg, pg.Followers[0], Units.BlockBytes);
         pg.Followers[1].Disk.Poke(OffsetOfBlock(pg.Followers[1]), SelfCheckedBlock.Of(3, 0, Units.BlockBytes));
         Upgrade(pg);
         Assert.Equal(1UL, OnePg.ShardOf(pg.Leader).Scrubs.DifferentIn(OneShard.Pg));
         Assert.Equal(3, pg.Osds.Select(osd => BlockSum.Of(StoredOn(osd))).Distinct().Count());
+    }
+
+    [Fact]
+    public void A_block_with_a_plain_CRC_is_repaired_from_another_replica()
+    {
+        using OnePg pg = new(5, isUpgraded: false);
+        byte[] block = SelfCheckedBlock.Of(1);
+        Write(pg, 1, block);
+        pg.Leader.Disk.Poke(OffsetOfBlock(pg.Leader), new byte[Units.BlockBytes]);
+        _ = pg.Ask(9, shard => pg.Client.Read(shard, 9, blocks: 1));
+        pg.Until("the block is repaired", () => OnePg.ShardOf(pg.Leader).Counters.RepairedBlocks == 1);
+        Assert.Equal(block, StoredOn(pg.Leader));
     }
 
     [Fact]
@@ -195,45 +207,6 @@ public sealed class BlockSumTests
         Assert.Equal(DataStatus.Ok, pg.Ask(4, shard => pg.Client.DiscardSector(shard, 3)));
         block.AsSpan(Units.SectorBytes, Units.SectorBytes).Clear();
         Assert.Equal(BlockSum.Of(block), Locate(pg.Leader).Crc);
-    }
-
-    /// <summary>Only the leader knows of the switch, as after monitors were restored from before it.</summary>
-    [Fact]
-    public void A_follower_refuses_older_versions_before_it_logs_the_first_sum()
-    {
-        Run();
-        _ = Defect.MustBeNoticed(SabotageKind.SumsWithoutFeature, "older versions are let in", Run);
-
-        static void Run()
-        {
-            using OnePg pg = new(4, hasSums: false);
-            byte[] block = SelfCheckedBlock.Of(1);
-            Write(pg, 1, block);
-            Assert.All(pg.Osds, osd => Assert.Equal(Crc32C.Compute(block), Locate(osd).Crc));
-            Assert.DoesNotContain(pg.Osds, osd => OnePg.ShardOf(osd).Layout.HasSums);
-            pg.Mons[0].Host.Kill(); // it would tell the followers
-            pg.Do(pg.Leader, shard => shard.Layout.RefuseAsync(ShardSuperblock.Sums).Forget());
-            pg.World.RunFor(Units.NanosPerSecond);
-            Write(pg, 2, block);
-            Assert.All(pg.Osds, osd => Assert.Equal(BlockSum.Of(block), Locate(osd).Crc));
-            Assert.True(pg.Osds.All(osd => OnePg.ShardOf(osd).Layout.HasSums), "older versions are let in");
-        }
-    }
-
-    /// <summary>The followers may have sums, and the leader has not heard of the switch.</summary>
-    [Fact]
-    public void A_replica_refuses_older_versions_before_it_takes_a_block_from_one_with_sums()
-    {
-        using OnePg pg = new(5, hasSums: false);
-        Write(pg, 1, SelfCheckedBlock.Of(1));
-        pg.Mons[0].Host.Kill(); // it would tell the leader
-        foreach (OsdNode osd in pg.Followers) { pg.Do(osd, shard => shard.Format.TryKeepSums()); }
-        pg.World.RunFor(Units.NanosPerSecond);
-        Assert.False(OnePg.ShardOf(pg.Leader).Layout.HasSums);
-        pg.Leader.Disk.Poke(OffsetOfBlock(pg.Leader), new byte[Units.BlockBytes]);
-        _ = pg.Ask(9, shard => pg.Client.Read(shard, 9, blocks: 1));
-        pg.Until("the block is repaired", () => OnePg.ShardOf(pg.Leader).Counters.RepairedBlocks == 1);
-        Assert.True(OnePg.ShardOf(pg.Leader).Format.KeepsSums);
     }
 
     /// <summary>Writes a block twice, and gives one device the first contents in place of the second.</summary>
@@ -280,9 +253,16 @@ public sealed class BlockSumTests
         return block;
     }
 
+    /// <summary>Writes the block. Before the cluster's upgrade it gets a plain CRC.</summary>
     private static void Write(OnePg pg, ulong sequence, byte[] block)
     {
-        Assert.Equal(DataStatus.Ok, pg.Ask(1 + sequence, shard => pg.Client.Write(shard, sequence, block)));
+        SabotageKind defect = Sabotage.InUse;
+        bool isOld = !pg.BeginsUpgraded && !pg.IsUpgraded;
+        if (isOld) { Sabotage.Use(SabotageKind.PlainSums); }
+        DataStatus status = pg.Ask(1 + sequence, shard => pg.Client.Write(shard, sequence, block));
+        Sabotage.Use(defect);
+        Assert.Equal(DataStatus.Ok, status);
+        if (isOld) { Assert.Equal(Crc32C.Compute(block), Locate(pg.Leader).Crc); }
         pg.World.RunFor(Units.NanosPerSecond);
     }
 

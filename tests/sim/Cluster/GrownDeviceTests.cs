@@ -26,19 +26,15 @@ public sealed class GrownDeviceTests
     }
 
     [Theory]
-    [InlineData(1, true)]
-    [InlineData(2, false)]
-    public void A_power_cut_at_every_write_of_a_growth_loses_nothing_and_fsck_is_clean(ulong seed, bool writesOnce)
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_power_cut_at_every_write_of_a_growth_loses_nothing_and_fsck_is_clean(ulong seed)
     {
         const int Blocks = 16;
         HashSet<string> seen = [];
         for ((int cut, bool hasStarted) = (1, false); !hasStarted; cut++)
         {
-            using OneShard world = new((seed * 100) + (ulong)cut, 24 * Units.MiB)
-            {
-                WriteOnce = writesOnce ? WriteOnceMode.All : WriteOnceMode.None,
-                Grows = true,
-            };
+            using OneShard world = new((seed * 100) + (ulong)cut, 24 * Units.MiB) { Grows = true };
             OneClient client = new(world);
             world.Do(shard => client.WriteBlocks(shard, sequence: 1, Blocks));
             world.Require(() => client.Answers.ContainsKey(2), "the write is answered");

@@ -19,16 +19,15 @@ public sealed class HalfMovedBlockTests
     [Reaches(RestChecker.HalfMovedMark)]
     public void A_restarted_leader_supplies_a_follower_without_the_third_replica()
     {
-        using OnePg pg = new(8, WriteOnceMode.None);
+        using OnePg pg = new(8, lendsPages: false);
         OsdNode behind = pg.Followers[0];
         pg.World.Network.Isolate(behind.Host);
         Assert.Equal(DataStatus.Ok, pg.Ask(2, shard => pg.Client.Write(shard, 1, Units.BlockBytes)));
         pg.Do(behind, shard => shard.Host.OnEntryLost(OneShard.Pg, 1));
         pg.Do(pg.Leader, shard => shard.Mover.MoveHomeInTurnAsync(OneShard.Pg).Forget());
         pg.World.RunFor(10 * Units.NanosPerSecond);
-        OsdShard old = OnePg.ShardOf(pg.Leader);
         ObjectId target = new(OneClient.Image.Id, 1);
-        long home = OsdNode.OffsetOf(old, old.Objects.Locator.Locate(OneShard.Pg, target, 0).Address);
+        long home = OnePg.HomeOf(pg.Leader, target, 0);
         Assert.Equal(DataStatus.Ok, pg.Ask(3, shard => pg.Client.Write(shard, 2, Units.BlockBytes)));
         pg.Leader.Host.Kill();
         pg.Followers[1].Host.Kill();
@@ -48,13 +47,12 @@ public sealed class HalfMovedBlockTests
     [Fact]
     public void A_comparison_waits_for_the_replay_and_then_reports_only_real_damage()
     {
-        using OnePg pg = new(8, WriteOnceMode.None);
+        using OnePg pg = new(8, lendsPages: false);
         Assert.Equal(DataStatus.Ok, pg.Ask(2, shard => pg.Client.Write(shard, 1, Units.BlockBytes)));
         pg.Do(pg.Leader, shard => shard.Mover.MoveHomeInTurnAsync(OneShard.Pg).Forget());
         pg.World.RunFor(10 * Units.NanosPerSecond);
-        OsdShard old = OnePg.ShardOf(pg.Leader);
         ObjectId target = new(OneClient.Image.Id, 1);
-        long home = OsdNode.OffsetOf(old, old.Objects.Locator.Locate(OneShard.Pg, target, 0).Address);
+        long home = OnePg.HomeOf(pg.Leader, target, 0);
         Assert.Equal(DataStatus.Ok, pg.Ask(3, shard => pg.Client.Write(shard, 2, Units.BlockBytes)));
         foreach (OsdNode osd in pg.Followers.Append(pg.Leader)) { osd.Host.Kill(); }
         pg.Leader.Disk.Poke(home, [.. Enumerable.Repeat((byte)2, Units.BlockBytes)]);

@@ -47,7 +47,6 @@ public sealed class LostRangeTests
         foreach (OsdShard one in pg.Osds.Select(OnePg.ShardOf))
         {
             Assert.True(one.Objects.IsLost(OneShard.Pg, new ObjectId(image, (1 << 24) - 1), 1023));
-            Assert.True(HasFeature(one));
         }
         OsdNode leader = pg.Osds.Single(osd => OnePg.GroupOn(osd).IsLeader);
         OneClient reader = new(OnePg.ShardOf(leader)) { Generation = 0 };
@@ -185,17 +184,14 @@ public sealed class LostRangeTests
         return admin;
     }
 
-    private static bool HasFeature(OsdShard shard) =>
-        (shard.Layout.Superblock.RefuseFeatures & ShardSuperblock.LostRanges) != 0;
-
     private static List<uint?> Run(ulong seed, bool isHuge)
     {
-        using SalvageWorld world = new(seed, WriteOnceMode.All, isHuge);
+        using SalvageWorld world = new(seed, isHuge);
         Prng prng = new(seed);
         world.Work(3);
         world.World.Do(shard => shard.Host.OnEntryLost(OneShard.Pg, 1));
         world.Recover(crashes: 0);
-        Assert.Equal(isHuge, HasFeature(world.World.Shard!));
+        Assert.Equal(isHuge, !world.World.Shard!.Objects.LostRanges.IsEmpty);
         Assert.InRange(world.World.Shard!.Kv.LogBytes, 1, 4096);
         (List<uint?> reads, int snapshots) = ([], 0);
         for (int step = 0; step < 12; step++)

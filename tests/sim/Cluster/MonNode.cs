@@ -145,7 +145,7 @@ internal sealed class MonNode : ISimNode
     {
         OwnerTtlNanos = 3 * Units.NanosPerSecond,
         MinStrands = 1,
-        ActsAsOlderRelease = () => !_scenario.BeginsWithSums && !_scenario.IsUpgraded,
+        ActsAsOlderRelease = () => !_scenario.BeginsUpgraded && !_scenario.IsUpgraded,
         Backups = _scenario.BackupTimes,
         Secrets = _scenario.SecretsOf(Host),
         ClockMayStop = _scenario.Draw.AreMachinesVirtual,

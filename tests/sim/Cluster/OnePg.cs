@@ -5,16 +5,20 @@ using Fastblock.Net.Codec;
 using Fastblock.Raft.Host;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Blobs;
+using Fastblock.Storage.Objects;
+using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
+using Fastblock.Tests.Sim.Harness;
 
 namespace Fastblock.Tests.Sim.Cluster;
 
 /// <summary>One PG on three OSDs. A <see cref="OneClient"/> has its image open at the leader.</summary>
 internal sealed class OnePg : ClusterScenario, IDisposable
 {
-    /// <param name="writeOnce">Null = the seed decides.</param>
+    /// <param name="lendsPages">False = see <see cref="OsdNode.LendsNoPages"/>.</param>
     /// <param name="isPair">True if one of the followers has no replica.</param>
-    public OnePg(ulong seed, WriteOnceMode? writeOnce = null, bool lease = false, bool hasSums = true,
+    public OnePg(ulong seed, bool lendsPages = true, bool lease = false, bool isUpgraded = true,
         bool isPair = false) : base(new(seed) { HasPairs = isPair }, draw => draw with
         {
             Mons = 1,
@@ -29,8 +33,12 @@ internal sealed class OnePg : ClusterScenario, IDisposable
             DriftPpm = 0,
         })
     {
-        BeginsWithSums = hasSums;
-        foreach (OsdNode osd in Osds) { (osd.WriteOnce, osd.Lines) = (writeOnce, []); }
+        BeginsUpgraded = isUpgraded;
+        foreach (OsdNode osd in Osds)
+        {
+            osd.LendsNoPages = !lendsPages;
+            osd.Lines = [];
+        }
         Build();
         World.RunFor(3 * Units.NanosPerSecond); // the PG goes to its preferred leader
         Leader = Osds.Single(osd => GroupOn(osd) is { IsLeader: true });
@@ -40,12 +48,23 @@ internal sealed class OnePg : ClusterScenario, IDisposable
         Require(opened == DataStatus.Ok, $"the session does not open: {opened}");
     }
 
-    public override bool BeginsWithSums { get; }
+    public override bool BeginsUpgraded { get; }
     public OsdNode Leader { get; }
     public OsdNode[] Followers { get; }
     public OneClient Client { get; }
 
     public static OsdShard ShardOf(OsdNode osd) => osd.Server!.Shards[0];
+
+    /// <summary>Offset on the disk of a block at home. If it is scattered, its place page must be cached.</summary>
+    public static unsafe long HomeOf(OsdNode osd, ObjectId obj, int block)
+    {
+        ObjectStore store = ShardOf(osd).Objects;
+        long address = store.Locator.Locate(OneShard.Pg, obj, block).Address;
+        if (address != 0) { return OsdNode.OffsetOf(ShardOf(osd), address); }
+        uint page = store.Locator.FindPage(store.Onodes[store.Onodes.Find(new ObjectKey(OneShard.Pg, obj))], block);
+        if (page == BlobGeometry.None) { throw new SimFailure($"the place of block {block} is not known"); }
+        return OsdNode.OffsetOf(ShardOf(osd), store.Blobs.Geometry.AddressOfPage(page));
+    }
 
     public static RaftGroup GroupOn(OsdNode osd) => ShardOf(osd).Host.FindGroup(OneShard.Pg)!;
 

@@ -63,8 +63,6 @@ internal sealed class OneShard : IShardOwner, IDisposable
     /// <inheritdoc cref="OsdOptions.MaxAnswerBytes"/>
     public int MaxAnswerBytes { get; init; } = NetLimits.MaxSendQueueBytes / 2;
 
-    public WriteOnceMode WriteOnce { get; init; }
-
     /// <summary>Size of the device when it was made an OSD's; null = as it is.</summary>
     public long? FormattedBytes { get; init; }
 
@@ -304,7 +302,6 @@ internal sealed class OneShard : IShardOwner, IDisposable
             PublicAddress = new NetAddress(_host.Address, 6800),
             ClusterAddress = new NetAddress(_host.Address, 6800),
             MaxOps = MaxOps,
-            WriteOnce = WriteOnce,
             MaxAnswerBytes = MaxAnswerBytes,
         };
         (PlacesOut, PlacesIn) = (new TransferSlots(options.MaxRecoveries), new TransferSlots(options.MaxRecoveries));
@@ -316,7 +313,6 @@ internal sealed class OneShard : IShardOwner, IDisposable
         string? wrong = await shard.StartAsync(label.Label!);
         if (wrong is not null) { throw new SimFailure(wrong); }
         shard.Serve();
-        shard.OnSettingsKnown();
         Shard = shard;
     }
 }

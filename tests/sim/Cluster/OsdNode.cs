@@ -45,7 +45,6 @@ internal sealed class OsdNode : ISimNode
     private readonly ulong _storeDraw;
 
     private DiskLogOptions _logOptions = new();
-    private int _starts;
     private Guid _device;
     private uint? _id;
     private bool _formatted;
@@ -98,12 +97,9 @@ internal sealed class OsdNode : ISimNode
     /// the peers can tell that the device has forgotten something.</summary>
     public bool MayHaveLostTail { get; set; }
 
-    /// <summary>Value of osd.write_once from its next start on; null = the seed decides.</summary>
-    public WriteOnceMode? WriteOnce { get; set; }
-
-    /// <summary>True if it takes the settings that the monitors keep. Its reports name this machine and this build, so
-    /// seeds do without.</summary>
-    public bool TakesSettings { get; set; }
+    /// <summary>True if its shards lend no pages from its next start on, as if they were nearly full. Data then goes
+    /// through the log, and overwrites the pages of its blocks.</summary>
+    public bool LendsNoPages { get; set; }
 
     /// <summary>Why it ended by itself when it last did.</summary>
     public string FailureText { get; private set; } = "";
@@ -126,9 +122,6 @@ internal sealed class OsdNode : ISimNode
             return status == LabelStatus.Ok ? geometry : throw new SimFailure(text);
         }
     }
-
-    /// <summary>True if all its shards have the format in which small writes are written once.</summary>
-    public bool WritesOnce => IsStarted && Server!.Shards.All(shard => shard.Objects.WritesOnce);
 
     /// <summary>Converts an address within a shard's part to an offset on the disk.</summary>
     public static long OffsetOf(OsdShard shard, long address) => shard.Part.Locate(address, out _);
@@ -183,8 +176,8 @@ internal sealed class OsdNode : ISimNode
                 $" (log {shard.SharedLog.UsedBytes / 1024} of {shard.SharedLog.TotalBytes / 1024} KiB, "
                     + $"{shard.SharedLog.FreeSegments} segments free)");
             PageBudget pages = shard.Objects.Budget;
-            _ = text.Append(!shard.Objects.WritesOnce ? " (older format)"
-                : $" (pages: {pages.Free} free, {pages.KeptFree} kept, {shard.Objects.Held.Count} held, "
+            _ = text.Append(
+                $" (pages: {pages.Free} free, {pages.KeptFree} kept, {shard.Objects.Held.Count} held, "
                     + $"{shard.Objects.Onodes.PatchCount} patches, {pages.InTransit} in transit)");
             foreach (PgReplica pg in shard.Pgs)
             {
@@ -277,7 +270,6 @@ internal sealed class OsdNode : ISimNode
             Secrets = _scenario.SecretsOf(Host),
             MoveObjects = _scenario.Draw.MoveObjects,
             EarlyBlocksMax = _scenario.Draw.EarlyBlocksMax,
-            WriteOnce = WriteOnce ?? NextWriteOnce(),
             LeastReserveBytes = _scenario.Draw.LeastReserveBytes,
             IdleNanos = _storeDraw % 3 == 0 ? 0 : Units.NanosPerSecond,
             IdleRequestsPerSecond = _storeDraw % 3 == 0 ? int.MaxValue : 200,
@@ -285,14 +277,8 @@ internal sealed class OsdNode : ISimNode
             Log = _logOptions with { CacheBytes = _scenario.Draw.LogCacheBytes },
         };
         Log log = new(Host.Name, Host.Clock, new TraceLog(Host, Lines));
-        ConfigReload? settings = TakesSettings ? new ConfigReload(() => new FastblockConfig()) : null;
-        var server = new OsdServer(options, log, shards => ports.GetRange(0, shards)) { Settings = settings };
+        var server = new OsdServer(options, log, shards => ports.GetRange(0, shards));
         process.Own(server);
-        if (settings is not null)
-        {
-            process.Own(settings);
-            settings.Follow(log, ConfigReload.Each(RunTimeSettings.OfOsds, config => server.Tune(config.Osd)));
-        }
         server.OnFailed = why => OnFailed(process, why);
         string? wrong = await server.StartAsync();
         _wrong = wrong ?? "";
@@ -303,16 +289,17 @@ internal sealed class OsdNode : ISimNode
             _scenario.Note(Host, wrong);
             return;
         }
+        if (LendsNoPages)
+        {
+            foreach (OsdShard shard in server.Shards) { BorrowAllPages(shard); }
+        }
         Server = server;
     }
 
-    /// <summary>One OSD in four begins with the older format. Half of those are switched in their second life.
-    /// </summary>
-    private WriteOnceMode NextWriteOnce()
+    private static void BorrowAllPages(OsdShard shard)
     {
-        _starts++;
-        if (_storeDraw % 8 == 0) { return WriteOnceMode.None; }
-        return _storeDraw % 8 != 1 ? WriteOnceMode.New : _starts == 1 ? WriteOnceMode.None : WriteOnceMode.All;
+        shard.Space.LimitLending();
+        shard.Objects.Budget.InTransit += shard.Objects.Budget.Lendable;
     }
 
     /// <summary>As the executable does: the process ends. Somebody starts it again.</summary>

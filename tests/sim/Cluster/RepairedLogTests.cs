@@ -17,7 +17,7 @@ public sealed class RepairedLogTests
     [Fact]
     public void A_bad_payload_fails_fsck_and_is_reported_at_a_start_only_until_its_repair()
     {
-        using OnePg pg = new(seed: 3, WriteOnceMode.None);
+        using OnePg pg = new(seed: 3, lendsPages: false);
         OsdNode osd = pg.Followers[0];
         osd.IsDamaged = true;
         Assert.Equal(DataStatus.Ok, pg.Ask(tag: 2, shard => pg.Client.WriteBlocks(shard, sequence: 1, blocks: 1)));

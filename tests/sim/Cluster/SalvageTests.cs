@@ -151,7 +151,7 @@ public sealed class SalvageTests
         int old = 0;
         for (ulong seed = 71; seed < 71 + Seeds; seed++)
         {
-            using SalvageWorld world = new(seed, WriteOnceMode.All);
+            using SalvageWorld world = new(seed);
             world.Work(100);
             foreach (int _ in snapshots)
             {
@@ -183,7 +183,7 @@ public sealed class SalvageTests
     {
         for (ulong seed = 1; seed <= 6; seed++)
         {
-            using SalvageWorld world = new(seed, seed % 2 == 0 ? WriteOnceMode.All : WriteOnceMode.None);
+            using SalvageWorld world = new(seed);
             for (uint obj = 0; obj < 3; obj++) { world.Change(PgOpKind.Write, obj, first: 0, blocks: 32); }
             int snapshot = seed % 2 == 0 ? 1 : 0, edge = isLogged ? 0 : 10;
             if (snapshot > 0) { world.TakeSnapshot(); }

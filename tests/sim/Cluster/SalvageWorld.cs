@@ -50,11 +50,11 @@ internal sealed class SalvageWorld : IDisposable
 
     /// <param name="isHuge">True if the map gives the image 64 TiB, so that it gets lost ranges; null = the seed
     /// decides.</param>
-    public SalvageWorld(ulong seed, WriteOnceMode writeOnce = default, bool? isHuge = null)
+    public SalvageWorld(ulong seed, bool? isHuge = null)
     {
         _isHuge = isHuge ?? seed % 3 == 0;
         _prng = new Prng(seed);
-        _world = new OneShard(seed) { WriteOnce = writeOnce };
+        _world = new OneShard(seed);
         _world.Start();
         _world.PutPool();
         Tell(null);

@@ -52,18 +52,15 @@ public sealed class ScrubTests
 
     /// <summary>The PG has one replica, so the cache has the last good copy.</summary>
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    public void A_scrub_saves_a_checksum_page_from_the_cache(bool isPageDead, bool writesOnce)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_scrub_saves_a_checksum_page_from_the_cache(bool isPageDead)
     {
-        using OneShard world = new(23) { WriteOnce = writesOnce ? WriteOnceMode.New : WriteOnceMode.None };
+        using OneShard world = new(23);
         world.Start();
         world.PutPool();
         ObjectId obj = new(new ImageId(1), 0);
         world.PutDamagedObject(obj, version: 1);
-        world.Require(() => world.Shard!.Objects.WritesOnce == writesOnce, "the device has its format");
         uint page = ChecksumPageOf(world.Shard!.Objects, obj);
         long offset = world.PartOffset + world.Shard.Objects.Blobs.Geometry.AddressOfPage(page);
         if (isPageDead) { world.Disk.AddDeadBlock(offset); } else { world.Disk.AddLatentError(offset); }

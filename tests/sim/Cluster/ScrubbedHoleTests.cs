@@ -28,20 +28,11 @@ public sealed class ScrubbedHoleTests
 
         void Run()
         {
-            using OnePg pg = WithHoles(holes, hasSums: true);
+            using OnePg pg = WithHoles(holes);
             pg.Scrub();
             Assert.True(pg.Osds.All(osd => IsHole(osd) == (holes == 2)), "the replicas still differ");
             Assert.Equal((1, 0UL), Differences(pg));
         }
-    }
-
-    /// <summary>A replica of an older version would seem to differ.</summary>
-    [Fact]
-    public void Before_the_switch_a_scrub_compares_only_checksums()
-    {
-        using OnePg pg = WithHoles(1, hasSums: false);
-        pg.Scrub();
-        Assert.Equal((0, 0UL), Differences(pg));
     }
 
     [Theory]
@@ -83,9 +74,9 @@ public sealed class ScrubbedHoleTests
     }
 
     /// <summary>Block 0 has zeros, and block 1 other data.</summary>
-    private static OnePg WithHoles(int holes, bool hasSums)
+    private static OnePg WithHoles(int holes)
     {
-        OnePg pg = new(6, hasSums: hasSums);
+        OnePg pg = new(6);
         Assert.Equal(DataStatus.Ok, pg.Ask(2, shard => pg.Client.Write(shard, 1, new byte[Units.BlockBytes])));
         Assert.Equal(DataStatus.Ok, pg.Ask(3, shard => pg.Client.Write(shard, 2, Units.BlockBytes, block: 1)));
         pg.World.RunFor(Units.NanosPerSecond);

@@ -168,8 +168,6 @@ public sealed class StateTransferSourceTests
         ObjectId obj = new(new ImageId(1), 0);
         uint sum = BlockSum.Of(Enumerable.Repeat((byte)1, Units.BlockBytes).ToArray());
         world.PutDamagedObject(obj, version: 1, sum);
-        world.Do(shard => shard.Format.AllowLostMarksAsync().Forget());
-        world.Require(() => world.Shard!.Objects.LostMarks.AreAllowed, "marks are allowed");
         world.Do(shard => Assert.Equal(1, shard.Objects.MarkHoles(OneShard.Pg, obj, version: 1, blocks: 2)));
         Assert.Equal(Errno.None, TransferState(world));
         Assert.Equal([sum, LostMarks.Crc, OneShard.LostCrc], follower.Crcs);

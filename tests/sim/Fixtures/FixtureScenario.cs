@@ -22,9 +22,9 @@ namespace Fastblock.Tests.Sim.Fixtures;
 
 /// <summary>
 /// Devices that some version of the product has left behind, as files: this version must start on them, give out what
-/// they hold, take new data, start again, and switch them to writing once. Or such a file is made: a cluster
-/// gets keys, the records of <see cref="FixtureRecords"/> and <see cref="FixtureFamily"/>, data and marks of lost
-/// blocks. Its pool splits, its first device grows, and it loses its power.
+/// they hold, take new data, and start again, although power cuts interrupt their migration. Or such a file is made:
+/// a cluster gets keys, the records of <see cref="FixtureRecords"/> and <see cref="FixtureFamily"/>, data and marks
+/// of lost blocks. Its pool splits, its first device grows, and it loses its power.
 /// <para>A file, compressed: a line, the cluster's uuid, then for each machine its name, its device's uuid and id, and
 /// the blocks that are not zero: the number of each and its bytes.</para>
 /// </summary>
@@ -51,7 +51,6 @@ internal sealed class FixtureScenario : ClusterScenario
         (_path, _isMade) = (path, isMade);
         _secrets = new SimSecrets(world.Prng.Fork());
         world.KeysOf = _ => _admin; // servers have their own
-        foreach (OsdNode osd in Osds) { osd.WriteOnce = WriteOnceMode.New; }
     }
 
     protected override uint AllPgs => _hasFamily ? SplitPgs : base.AllPgs;
@@ -86,10 +85,11 @@ internal sealed class FixtureScenario : ClusterScenario
             return;
         }
         Load();
-        bool[] wroteOnce = [.. Osds.Select(HasNewFormat)];
         _admin.Use();
+        foreach (OsdNode osd in Osds) { InterruptMigration(osd); }
         StartAll();
         Do(client => client.CheckFirst());
+        Require(Osds.All(osd => Refuses(osd, ShardSuperblock.OsdFeatures)), "a device is not migrated");
         if (_hasFamily) { RequireFormats(); }
         Do(client => client.WriteMore());
         CheckRecords();
@@ -100,19 +100,27 @@ internal sealed class FixtureScenario : ClusterScenario
         Await("every OSD requires keys", () => Osds.All(osd => osd.Server!.Keys!.Known.Mode is AuthMode.AuthRequired),
             30 * Units.NanosPerSecond, State);
         AwaitEqualReplicas();
-        Require(Osds.Select(HasNewFormat).SequenceEqual(wroteOnce), "a device has changed its format by itself");
         AwaitChecksums();
-        SwitchFormat();
+        Scatter();
         Grow();
         if (_hasFamily) { FixtureFamily.CheckChanged(Do); }
     }
 
-    /// <summary>Requires that the devices have each format that release 0.3.0 has brought.</summary>
+    /// <summary>Cuts the power at each write of the migration, which begins anew with every start.</summary>
+    private void InterruptMigration(OsdNode osd)
+    {
+        for (int write = 1; write <= ShardSuperblock.Places && !Refuses(osd, ShardSuperblock.OsdFeatures); write++)
+        {
+            long last = osd.Disk.BegunWrites + write;
+            osd.Start();
+            Await("the write has begun", () => osd.Disk.BegunWrites >= last, Units.NanosPerSecond, State);
+            osd.Host.CutPower();
+        }
+    }
+
+    /// <summary>Requires that the devices have what release 0.3.0 has brought.</summary>
     private void RequireFormats()
     {
-        const ulong All = ShardSuperblock.WriteOnce | ShardSuperblock.Snapshots | ShardSuperblock.Depths
-            | ShardSuperblock.LostRanges;
-        Require(Osds.All(osd => Refuses(osd, All)), "a device lacks a format");
         Require(Refuses(Osds[0], ShardSuperblock.Extended), "the first device has not grown");
         Require(Osds.All(osd => ScatteredBlock.Of(osd).Count > 0), "an OSD has no scattered blocks");
     }
@@ -134,44 +142,35 @@ internal sealed class FixtureScenario : ClusterScenario
         Do(client => client.CheckLast());
     }
 
-    /// <summary>Waits for the switch of the checksums, and its scrub. That covers holes, lost ranges and contents, in
+    /// <summary>Waits for the scrub that follows an upgrade. It covers holes, lost ranges and contents, in
     /// which the replicas of a release must not seem to differ. Later writes put sums beside plain CRCs.</summary>
     private void AwaitChecksums()
     {
         Await("the upgrade ends", () => HasEndedUpgrade, 120 * Units.NanosPerSecond, State);
-        Await("every device refuses older versions", () => Osds.All(osd => Refuses(osd, ShardSuperblock.Sums)
-            && osd.Server!.Shards[0].Format.KeepsSums), 30 * Units.NanosPerSecond, State);
         ScrubAll();
         Require(Shards().TrueForAll(shard => shard.Counters.ScrubDifferences == 0), "a scrub finds a difference");
     }
 
-    /// <summary>Switches the devices to writing once, as the operator does after an upgrade, and uses them.</summary>
-    private void SwitchFormat()
+    /// <summary>Overwrites so many single blocks that old objects get place pages.</summary>
+    private void Scatter()
     {
-        foreach (OsdNode osd in Osds) { osd.Server!.Tune(new OsdConfig { WriteOnce = WriteOnceMode.All }); }
-        Await("every OSD writes once", () => Osds.All(osd => osd.WritesOnce), 30 * Units.NanosPerSecond, State);
         Do(client => client.WriteLast());
         Require(Osds.All(osd => ScatteredBlock.Of(osd).Count > 0), "an OSD has no scattered blocks");
         CutAllPower();
         StartAll();
         Do(client => client.CheckLast());
-        Require(Osds.All(osd => osd.WritesOnce), "a device has lost its format");
         AwaitEqualReplicas();
     }
 
-    /// <summary>True if any place of the superblock on the disk keeps the releases before 0.3.0 out.</summary>
-    private static bool HasNewFormat(OsdNode osd) => Refuses(osd, ShardSuperblock.WriteOnce);
-
-    /// <summary>True if any place of the superblock on the disk has all these bits.</summary>
+    /// <summary>True if no valid place of the superblock on the disk lacks any of these bits.</summary>
     private static bool Refuses(OsdNode osd, ulong features)
     {
         byte[] block = new byte[Units.BlockBytes];
-        return Enumerable.Range(0, ShardSuperblock.Places).Select(ShardSuperblock.PlaceOffset).Any(place =>
+        return Enumerable.Range(0, ShardSuperblock.Places).Select(ShardSuperblock.PlaceOffset).All(place =>
         {
             osd.Disk.Peek(osd.Geometry.FirstPartBytes + place, block);
-            Require(ShardSuperblock.TryRead(block, place, out _, out ShardSuperblock read) is BlockState.Valid,
-                "a superblock cannot be read");
-            return (read.RefuseFeatures & features) == features;
+            bool isValid = ShardSuperblock.TryRead(block, place, out _, out ShardSuperblock read) is BlockState.Valid;
+            return !isValid || (read.RefuseFeatures & features) == features;
         });
     }
 
@@ -220,7 +219,6 @@ internal sealed class FixtureScenario : ClusterScenario
 
         async ReactorTask MarkAsync()
         {
-            _ = await shard.Format.AllowLostRangesAsync();
             _ = shard.Map.TryGetPool(image.Pool, out PoolInfo? pool);
             ObjectId first = new(image.Id, 0);
             PgId pg = shard.Map.PgOf(pool!, first);

@@ -12,6 +12,7 @@ using Fastblock.Roles.Osd.Pg.Splits;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Settings;
+using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Kv;
@@ -33,7 +34,8 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
     private readonly byte[] _written = new byte[Objects];
     private ulong _sequence;
 
-    public ForkBench(int osds, WriteOnceMode writeOnce = WriteOnceMode.All, int ops = 64) : base(new(7), d => d with
+    /// <param name="lendsPages">False = see <see cref="OsdNode.LendsNoPages"/>.</param>
+    public ForkBench(int osds, bool lendsPages = true, int ops = 64) : base(new(7), d => d with
     {
         Mons = 1,
         Osds = osds,
@@ -48,7 +50,11 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
         DriftPpm = 0,
     })
     {
-        foreach (OsdNode osd in Osds) { (osd.WriteOnce, osd.Lines) = (writeOnce, []); }
+        foreach (OsdNode osd in Osds)
+        {
+            osd.LendsNoPages = !lendsPages;
+            osd.Lines = [];
+        }
         Build();
         Admin = new AdminNode(this, "operator");
         Admin.Start();
@@ -61,6 +67,15 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
 
     /// <summary>An object that the first split leaves in PG 0.</summary>
     public static uint Kept => FirstOf(new PgRange(0, 1));
+
+    /// <summary>Takes all free pages of the OSD until its next start. Blocks in its log then find no home.</summary>
+    public static void Fill(OsdNode osd)
+    {
+        ObjectStore store = OnePg.ShardOf(osd).Objects;
+        while (store.Blobs.TryAllocateAus(1) != BlobGeometry.None) { }
+        while (store.TryAllocatePages(1) != BlobGeometry.None) { }
+        store.Budget.Installing += store.Blobs.Geometry.PageCount;
+    }
 
     /// <summary>An object that it gives to PG 1.</summary>
     public static uint Given => FirstOf(new PgRange(1, 1));

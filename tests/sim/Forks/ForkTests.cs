@@ -26,11 +26,8 @@ public sealed class ForkTests
     public void Each_half_serves_its_own_objects_and_knows_the_old_requests()
     {
         using ForkBench bench = new(osds: 3);
-        Assert.Equal(0UL, OnePg.ShardOf(bench.Leader).Layout.Superblock.RefuseFeatures & ShardSuperblock.Depths);
         bench.Write(Given);
         bench.Split(2);
-        Assert.All(bench.Osds,
-            osd => Assert.NotEqual(0UL, OnePg.ShardOf(osd).Layout.Superblock.RefuseFeatures & ShardSuperblock.Depths));
         Assert.Contains(bench.Leader.Lines!, line => line.Contains("serves after a pause", StringComparison.Ordinal));
 
         Assert.Equal(DataStatus.WrongPg, bench.Answer(bench.Send(bench.Leader, 0, DataOp.Read, Given)));
@@ -42,14 +39,13 @@ public sealed class ForkTests
     }
 
     [Fact]
-    public void A_follower_without_the_map_keeps_older_versions_out_before_it_logs_a_split()
+    public void A_follower_without_the_map_logs_a_split()
     {
         using ForkBench bench = new(osds: 3);
         OsdNode deaf = bench.Followers[0];
         bench.World.Network.Cut(bench.Mons[0].Host, deaf.Host);
         bench.SplitUntilLogged(deaf);
         Assert.False(OnePg.ShardOf(deaf).Map.TryGetPg(Id(1), out _));
-        Assert.NotEqual(0UL, OnePg.ShardOf(deaf).Layout.Superblock.RefuseFeatures & ShardSuperblock.Depths);
     }
 
     [Fact]
@@ -66,12 +62,12 @@ public sealed class ForkTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_power_cut_after_any_request_to_the_device_loses_nothing(bool writesOnce)
+    public void A_power_cut_after_any_request_to_the_device_loses_nothing(bool lendsPages)
     {
         int resumed = 0;
         for ((int requests, bool isOver) = (1, false); !isOver; requests++)
         {
-            using ForkBench bench = new(osds: 1, writesOnce ? WriteOnceMode.All : WriteOnceMode.None);
+            using ForkBench bench = new(osds: 1, lendsPages);
             OsdNode osd = bench.Leader;
             long end = osd.Disk.ServedCount + requests;
             bench.BeginSplit(2);
@@ -188,10 +184,9 @@ public sealed class ForkTests
     [Fact]
     public void A_follower_without_room_gets_its_child_from_the_others()
     {
-        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        using ForkBench bench = new(osds: 3, lendsPages: false);
         OsdNode full = bench.Followers[0];
-        SpaceAllocator space = OnePg.ShardOf(full).Objects.Blobs;
-        while (space.TryAllocateAus(1) != BlobGeometry.None) { }
+        Fill(full);
         bench.Split(2);
         bench.Until("the follower forks", () => On(full, 1) is { IsDurable: true });
         Assert.True(On(full, 1)!.Group!.IsRecovering);
@@ -203,9 +198,8 @@ public sealed class ForkTests
     [Fact]
     public void A_lone_replica_without_room_serves_and_splits_later()
     {
-        using ForkBench bench = new(osds: 1, WriteOnceMode.None);
-        SpaceAllocator space = OnePg.ShardOf(bench.Leader).Objects.Blobs;
-        while (space.TryAllocateAus(1) != BlobGeometry.None) { }
+        using ForkBench bench = new(osds: 1, lendsPages: false);
+        Fill(bench.Leader);
         bench.BeginSplit(2);
         bench.World.RunFor(3 * Units.NanosPerSecond);
         bench.RequireAllWritten();

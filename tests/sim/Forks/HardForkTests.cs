@@ -44,7 +44,7 @@ public sealed class HardForkTests
     [Fact]
     public void A_follower_without_room_votes_in_the_child_of_an_idle_PG()
     {
-        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        using ForkBench bench = new(osds: 3, lendsPages: false);
         Fill(bench.Followers[0]);
         bench.Followers[1].Host.Kill();
         bench.BeginSplit(2);
@@ -54,7 +54,7 @@ public sealed class HardForkTests
     [Fact]
     public void A_leader_without_room_leaves_the_split_to_another_replica()
     {
-        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        using ForkBench bench = new(osds: 3, lendsPages: false);
         Fill(bench.Leader);
         bench.BeginSplit(2);
         bench.Until("the pool has split", () => bench.Admin.Map.Pools.Single().PgCount == 2);
@@ -68,7 +68,7 @@ public sealed class HardForkTests
     [InlineData(true)]
     public void A_PG_that_has_room_on_no_replica_serves_and_does_not_split(bool isReported)
     {
-        using ForkBench bench = new(osds: 3, WriteOnceMode.None);
+        using ForkBench bench = new(osds: 3, lendsPages: false);
         foreach (OsdNode osd in bench.Osds) { Fill(osd); }
         if (isReported) { bench.World.RunFor(3 * Units.NanosPerSecond); }
         bench.BeginSplit(2);
@@ -192,10 +192,4 @@ public sealed class HardForkTests
 
     private static bool Has(ForkBench bench, uint pg, OsdNode osd) =>
         bench.Admin.Map.TryGetPg(Id(pg), out PgInfo? info) && info.Has(new OsdId(osd.Id!.Value));
-
-    private static void Fill(OsdNode osd)
-    {
-        SpaceAllocator space = OnePg.ShardOf(osd).Objects.Blobs;
-        while (space.TryAllocateAus(1) != BlobGeometry.None) { }
-    }
 }

@@ -17,15 +17,11 @@ namespace Fastblock.Tests.Sim.Growth;
 /// <summary>What the split of a large PG asks of its device.</summary>
 public sealed class SplitCostTests
 {
-    [Theory]
-    [InlineData(16_384, true)]
-    [InlineData(1024, false)]
-    public void A_pg_splits_without_reading_or_writing_a_block_at_home(int objects, bool writesOnce)
+    [Fact]
+    public void A_pg_splits_without_reading_or_writing_a_block_at_home()
     {
-        using OneShard world = new(1, (64 + (objects / 10)) * Units.MiB)
-        {
-            WriteOnce = writesOnce ? WriteOnceMode.All : WriteOnceMode.None,
-        };
+        const int Objects = 16_384;
+        using OneShard world = new(1, (64 + (Objects / 10)) * Units.MiB);
         _ = new OneClient(world);
         bool isFilled = false;
         world.Do(shard => FillAsync(shard).Forget());
@@ -53,16 +49,16 @@ public sealed class SplitCostTests
 
         List<ImageUsage> usage = [];
         world.Shard.Objects.GetUsage(child.Id, usage);
-        Assert.InRange(usage.Single().Objects, objects * 45 / 100, objects * 55 / 100);
+        Assert.InRange(usage.Single().Objects, Objects * 45 / 100, Objects * 55 / 100);
         world.CutPower();
-        Assert.Contains(("objects", $"{objects}"),
+        Assert.Contains(("objects", $"{Objects}"),
             SimFsck.RequireClean(world.Disk).Single(row => row.Kind == "objects").Fields);
 
         // Clients would take too long. The last block of the log has zeros, and serves as every payload.
         async ReactorTask FillAsync(OsdShard shard)
         {
             LogLocation zeros = new(shard.Layout.DataOffset - Units.BlockBytes);
-            for (uint index = 0; index < objects; index++)
+            for (uint index = 0; index < Objects; index++)
             {
                 ObjectId obj = new(new ImageId(2), index);
                 shard.Objects.ApplyWrite(new ObjectChange(OneShard.Pg, obj, 1, 0, 1),

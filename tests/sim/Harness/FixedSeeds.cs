@@ -62,7 +62,7 @@ internal static class FixedSeeds
         ["slowdisks"] = new Entry(6, world => new SlowDiskScenario(world)),
         ["tight"] = new Entry(12, world => new TightScenario(world)),
         ["full"] = new Entry(8, world => new FullScenario(world)),
-        ["switch"] = new Entry(8, world => new SwitchScenario(world)),
+        ["upgrade"] = new Entry(8, world => new UpgradeScenario(world)),
         ["places"] = new Entry(16, world => new PlacesScenario(world)),
         ["crashes"] = new Entry(2, world => new CrashCycleScenario(world)),
         ["atomic"] = new Entry(10, world => new AtomicScenario(world)),
@@ -130,7 +130,7 @@ internal static class FixedSeeds
         // a shortage begins long after the stall; PGs stall in turn (two seeds);
         // PGs without a quorum get their first entry only when the closed log opens
         ["stalls"] = [101004, 101091, 60, 706254],
-        ["switch"] = [701011], // a replica with half-moved blocks is connected late
+        ["upgrade"] = [701011], // a replica with half-moved blocks is connected late
         ["tight"] = [72], // a lost request keeps the window of sequences closed
         // a lost request keeps a small table of requests full; a client comes to a monitor that lags;
         // a flatten brings an earlier view back, whose map is still kept;

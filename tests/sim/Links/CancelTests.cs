@@ -35,13 +35,6 @@ public sealed class CancelTests
     }
 
     [Fact]
-    public void A_cancel_does_not_wait_for_the_switch_of_the_checksums()
-    {
-        using OnePg pg = new(3, hasSums: false);
-        Assert.Equal(DataStatus.Ok, pg.Ask(20, shard => pg.Client.Cancel(shard, sequence: 1, tag: 20)));
-    }
-
-    [Fact]
     public void A_cancel_waits_for_a_pending_copy()
     {
         using OnePg pg = new(2);

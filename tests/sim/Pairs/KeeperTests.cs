@@ -20,7 +20,7 @@ public sealed class KeeperTests : IDisposable
 {
     private static readonly ObjectId Target = new(OneClient.Image.Id, 1);
 
-    private readonly OnePg _pg = new(8, WriteOnceMode.None, isPair: true);
+    private readonly OnePg _pg = new(8, lendsPages: false, isPair: true);
     private readonly OsdNode _behind;
     private readonly AdminNode _admin;
 
@@ -142,7 +142,7 @@ public sealed class KeeperTests : IDisposable
     public void A_backfill_keeps_the_older_copy_of_a_block_that_has_rotted_on_the_keeper()
     {
         Write(sequence: 2, block: 1);
-        long home = OsdNode.OffsetOf(Keeper, Keeper.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address);
+        long home = OnePg.HomeOf(_pg.Leader, Target, 0);
         Assert.True(_pg.Leader.Disk.TryRot(home, bit: 5));
         Assert.Equal(DataStatus.Ok, ReadAfterBackfill());
         Assert.Equal(Enumerable.Repeat((byte)1, Units.BlockBytes), _pg.Client.LastData);
@@ -163,7 +163,7 @@ public sealed class KeeperTests : IDisposable
             sequence++;
             _ = _pg.Ask(1 + sequence, shard => _pg.Client.WriteBlocks(shard, sequence, blocks: 16, firstBlock: 16));
         }
-        long home = OsdNode.OffsetOf(Keeper, Keeper.Objects.Locator.Locate(OneShard.Pg, Target, 0).Address);
+        long home = OnePg.HomeOf(_pg.Leader, Target, 0);
         Assert.True(_pg.Leader.Disk.TryRot(home, bit: 5));
         BeginReplacement();
         if (isUp) { _behind.Start(); }

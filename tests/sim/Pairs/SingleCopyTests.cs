@@ -89,7 +89,7 @@ public sealed class SingleCopyTests
 
         public bool IsDeadIn => Admin.Map.Osds.Single(osd => osd.Id.Value == Dead.Id).In;
 
-        public override bool BeginsWithSums => true;
+        public override bool BeginsUpgraded => true;
 
         public void JoinThird()
         {

@@ -88,25 +88,19 @@ public sealed class EqualChecksumTests
         }
     }
 
-    /// <summary>The shard has no map that tells it of the switch.</summary>
     [Fact]
-    public void A_transfer_stores_the_first_sum_only_when_older_versions_refuse_the_device()
+    public void A_transfer_brings_blocks_with_plain_CRCs_and_with_sums()
     {
-        Run();
-        _ = Defect.MustBeNoticed(SabotageKind.SumsWithoutFeature, "older versions are let in", Run);
-
-        static void Run()
+        using OneShard world = new(37);
+        _ = new OneClient(world);
+        byte[] block = SelfCheckedBlock.Of(1);
+        ulong version = 0;
+        foreach (uint checksum in new[] { Crc32C.Compute(block), BlockSum.Of(block) })
         {
-            using OneShard world = new(37);
-            _ = new OneClient(world);
-            byte[] block = SelfCheckedBlock.Of(1);
-            Transfer(world, version: 1, block, Crc32C.Compute(block), flags: 0);
-            Assert.False(world.Shard!.Layout.HasSums);
-            Transfer(world, version: 2, block, BlockSum.Of(block), flags: 0);
-            world.CutPower();
-            world.Restart();
-            Assert.True(world.Shard.Layout.HasSums, "older versions are let in");
-            world.PutPool();
+            Transfer(world, ++version, block, checksum, flags: 0);
+            uint[] stored = new uint[world.Shard!.Objects.Options.BlocksPerObject];
+            Assert.True(world.Shard.Objects.Locator.TryCopyCrcs(OneShard.Pg, Target, stored, out _, out _));
+            Assert.Equal(checksum, stored[0]);
             Assert.Equal((Errno.None, Crc32C.Compute(block)), world.ReadBlock(Target, 0));
         }
     }

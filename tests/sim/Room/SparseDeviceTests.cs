@@ -10,7 +10,7 @@ namespace Fastblock.Tests.Sim.Room;
 /// <summary>Goal: an OSD whose sparse file cannot grow to its size does not fill its file system by itself.</summary>
 public sealed class SparseDeviceTests : IDisposable
 {
-    private readonly OnePg _pg = new(seed: 2, WriteOnceMode.All);
+    private readonly OnePg _pg = new(seed: 2);
     private ulong _sequence;
 
     private OsdNode Sparse => _pg.Followers[0];

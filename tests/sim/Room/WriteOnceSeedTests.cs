@@ -6,8 +6,8 @@ using Xunit;
 
 namespace Fastblock.Tests.Sim.Room;
 
-/// <summary>Goal: shards that write once lose nothing when they are full, switched or damaged. Method: see
-/// <see cref="FullScenario"/>, <see cref="SwitchScenario"/> and <see cref="PlacesScenario"/>.</summary>
+/// <summary>Goal: shards lose nothing when they are full, upgraded or damaged. Method: see
+/// <see cref="FullScenario"/>, <see cref="UpgradeScenario"/> and <see cref="PlacesScenario"/>.</summary>
 public sealed class WriteOnceSeedTests
 {
     public static IEnumerable<object[]> Seeds(string scenario) => FixedSeeds.For(scenario);
@@ -17,8 +17,8 @@ public sealed class WriteOnceSeedTests
     public void An_overwrite_never_fails_for_room(ulong seed) => FixedSeeds.Check("full", seed);
 
     [Theory]
-    [MemberData(nameof(Seeds), "switch")]
-    public void The_format_changes_under_load_and_crashes(ulong seed) => FixedSeeds.Check("switch", seed);
+    [MemberData(nameof(Seeds), "upgrade")]
+    public void The_level_rises_under_load_and_crashes(ulong seed) => FixedSeeds.Check("upgrade", seed);
 
     [Theory]
     [MemberData(nameof(Seeds), "places")]
@@ -33,7 +33,7 @@ public sealed class WriteOnceSeedTests
     [InlineData("cluster", 2)]
     [InlineData("images", 1)]
     [InlineData("rebalance", 1)]
-    [InlineData("switch", 101483)] // a leader hands over a block that a move was overwriting at its crash
+    [InlineData("upgrade", 101483)] // a leader hands over a block that a move was overwriting at its crash
     [InlineData("links", 300802)] // an object that is being replaced must not count twice
     [InlineData("crashes", 300639)] // an object that is first written late is no leak
     public void Other_scenarios_hold_on_devices_that_are_nearly_full(string scenario, ulong seed)

@@ -48,7 +48,7 @@ internal sealed class BusyCluster : ClusterScenario, IDisposable
         World.Network.Faults.WindowBytes = 4 << 20;
         foreach (OsdNode osd in Osds)
         {
-            (osd.WriteOnce, osd.Disk.HasWriteCache) = (WriteOnceMode.New, false);
+            osd.Disk.HasWriteCache = false;
             osd.Buffers = [(4 << 10, 4096), (64 << 10, 64), (128 << 10, 64), (256 << 10, 32), (512 << 10, 24)];
         }
         Build();

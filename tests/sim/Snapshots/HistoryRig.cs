@@ -35,7 +35,7 @@ internal sealed class HistoryRig : IDisposable
     /// <param name="isPair">True for two replicas beside a spare OSD.</param>
     public HistoryRig(bool isPair = false)
     {
-        Pg = new(31, WriteOnceMode.All, isPair: isPair);
+        Pg = new(31, isPair: isPair);
         _admin = new AdminNode(Pg, "backup");
         _admin.Start();
     }

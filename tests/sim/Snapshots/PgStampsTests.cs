@@ -20,7 +20,7 @@ namespace Fastblock.Tests.Sim.Snapshots;
 /// Method: one shard, whose map and client the test plays. Each write fills block 0 with its sequence.</summary>
 public sealed class PgStampsTests : IDisposable
 {
-    private readonly OneShard _world = new(21) { WriteOnce = WriteOnceMode.None };
+    private readonly OneShard _world = new(21);
     private readonly OneClient _client;
     private ulong _epoch = 30;
     private ulong _tag = 100;
@@ -37,16 +37,10 @@ public sealed class PgStampsTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Fact]
-    public void The_first_stamp_keeps_older_versions_out_and_outlasts_a_power_cut()
+    public void The_first_stamp_outlasts_a_power_cut()
     {
-        const ulong Both = ShardSuperblock.Snapshots | ShardSuperblock.WriteOnce;
         Show(Taken(20));
-        Assert.Equal(0UL, _world.Shard!.Layout.Superblock.RefuseFeatures & Both);
-        LogIndex last = Pg.Group!.LastIndex;
-        _world.Do(shard => _client.Write(shard, 2, Units.BlockBytes));
-        _world.Require(() => Pg.Group.LastIndex > last, "the entry is logged");
-        Assert.Equal(Both, _world.Shard.Layout.Superblock.RefuseFeatures & Both);
-        _world.Require(() => _client.Answers.ContainsKey(3), "the write is answered");
+        Assert.Equal(DataStatus.Ok, Write(2));
         _world.CutPower();
         _world.Start();
         _world.Require(() => Pg.IsServing, "the PG serves");
@@ -80,8 +74,6 @@ public sealed class PgStampsTests : IDisposable
     [InlineData(true, 2, DataStatus.Again)]
     public void A_snapshot_is_served_at_once_only_after_its_last_writer(bool isClosed, ulong newest, object expected)
     {
-        _world.Do(shard => shard.Format.TryKeepSnapshots());
-        _world.Require(() => _world.Shard!.Objects.WritesOnce, "the format changes");
         if (isClosed) { Assert.Equal(DataStatus.Ok, Ask(_client.Close)); }
         _client.Generation = newest;
         Show(Taken(20));

@@ -95,7 +95,6 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
     {
         foreach (OsdNode osd in Osds)
         {
-            osd.WriteOnce = WriteOnceMode.All; // later ones may have the older format
             if (World.Seed % 7 == 3) { osd.AvoidHashedPayloads(); }
         }
         base.Run();
@@ -208,7 +207,7 @@ internal abstract class VolumeScenario(SimWorld world, Func<ClusterDraw, Cluster
         osd.Host.Process!.Seats[shard.Index].Do(() =>
         {
             if (World.Prng.Below(2) == 0) { shard.SharedLog.CleanOnce(); }
-            else if (shard.Objects.WritesOnce) { shard.Mover.TidyAsync(pg, obj, MoveKind.Fold).Forget(); }
+            else { shard.Mover.TidyAsync(pg, obj, MoveKind.Fold).Forget(); }
         });
     }
 

@@ -107,8 +107,12 @@ public sealed class ConfigReloadTests
     {
         using ConfigReload reload = new(Read, "osd");
         reload.Follow(_log, ConfigReload.Each(["osd.spin_us", "cluster.mons"], _ => Assert.Fail("applied")));
-        Assert.True(reload.TakeFromCluster(
-            [Set("osd.spin_us", "99999"), Set("osd.new", "1"), Set("osd.lease", "off"), Set("cluster.mons", "x")], 1));
+        Setting[] stored =
+        [
+            Set("osd.spin_us", "99999"), Set("osd.new", "1"), Set("osd.lease", "off"), Set("cluster.mons", "x"),
+            Set("osd.write_once", "\"none\""), // of release 0.4.0
+        ];
+        Assert.True(reload.TakeFromCluster(stored, 1));
         Assert.All(reload.Describe("osd.3").Settings, setting => Assert.Equal("default", setting.Source));
     }
 

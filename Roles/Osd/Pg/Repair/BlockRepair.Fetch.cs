@@ -236,7 +236,7 @@ internal sealed partial class BlockRepair : IChecksumSource
         });
 
     /// <summary>Like the other overload, for a question that lacks only the PG.</summary>
-    public async ReactorTask<(Errno Status, RepairCall Call)> AskAsync(PgReplica pg, OsdId peer, RepairMessage question)
+    public ReactorTask<(Errno Status, RepairCall Call)> AskAsync(PgReplica pg, OsdId peer, RepairMessage question)
     {
         PeerShard end = pg.Group!.ShardOf(new NodeId(peer.Value));
         if (!_links.TryGetValue(end, out RepairLink? link))
@@ -244,11 +244,7 @@ internal sealed partial class BlockRepair : IChecksumSource
             link = new RepairLink(_shard, peer, end.Shard);
             _links.Add(end, link);
         }
-        (Errno status, RepairCall call) =
-            await link.AskAsync(question with { Pg = pg.Id, Incarnation = pg.Group.Config.Incarnation });
-        if (status is not Errno.None || !call.HasSums || _shard.Format.TryKeepSums()) { return (status, call); }
-        call.Release();
-        return (Errno.Again, call);
+        return link.AskAsync(question with { Pg = pg.Id, Incarnation = pg.Group.Config.Incarnation });
     }
 
     private async ReactorTask<Errno> CatchUpAsync(PgReplica pg, ulong version)

@@ -7,8 +7,8 @@ using Fastblock.Storage.Objects.Tables;
 
 namespace Fastblock.Roles.Osd.Pg.Repair;
 
-/// <summary>Marks the holes of a salvaged replica as lost, in every image that was ever opened for writing. Versions
-/// before 0.3.0 know only marks of single objects, so small images get these while the log has room.</summary>
+/// <summary>Marks the holes of a salvaged replica as lost, in every image that was ever opened for writing. Small
+/// images get marks of single objects while the log has room, and the others a lost range.</summary>
 /// <param name="version">Raft index, at least that of all entries that were applied.</param>
 internal sealed class LossMarker(PgReplica pg, PgShard shard, ulong version)
 {
@@ -22,7 +22,6 @@ internal sealed class LossMarker(PgReplica pg, PgShard shard, ulong version)
     private const int MarkedAtOnce = 16;
 
     private int _marked;
-    private bool _mayUseRanges;
 
     private bool IsGone =>
         !shard.TryGetPg(pg.Id, out PgReplica? now) || now != pg || shard.Host.Failure != Errno.None;
@@ -56,12 +55,6 @@ internal sealed class LossMarker(PgReplica pg, PgShard shard, ulong version)
                 Reached.Mark("osd: blocks that may be lost marked");
             }
         }
-        if (!_mayUseRanges && await shard.Format.AllowLostRangesAsync() is var status and not Errno.None)
-        {
-            return status;
-        }
-        _mayUseRanges = true;
-        if (IsGone) { return Errno.Canceled; }
         shard.Objects.LostRanges.Put(lost);
         return Errno.None;
     }

@@ -1,5 +1,6 @@
 using System;
 using Fastblock.Native.Base;
+using Fastblock.Net;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Pg.Snapshots;
@@ -28,9 +29,6 @@ internal ref struct RepairAnswer
     /// <summary>Block: true if it is no hole. Older versions never say so.</summary>
     public bool IsStored;
 
-    /// <summary>True if the sender's shard keeps sums, so that any checksum in the answer may be one.</summary>
-    public bool HasSums;
-
     /// <summary>Version of the object that the answer was read from.</summary>
     public ulong Version;
 
@@ -40,7 +38,7 @@ internal ref struct RepairAnswer
     {
         WireWriter writer = new(body);
         writer.U8((byte)Op);
-        writer.U8((byte)((IsStored ? 1 : 0) | (HasSums ? 2 : 0)));
+        writer.U8((byte)((IsStored ? 1 : 0) | Previous.SumsInRepairAnswer));
         writer.Zeros(2);
         writer.U32((uint)Status);
         writer.U32(Tag);
@@ -60,7 +58,7 @@ internal ref struct RepairAnswer
         WireReader reader = new(body);
         _ = reader.TryU8(out byte op);
         _ = reader.TryBytes(3, out ReadOnlySpan<byte> flags);
-        (answer.IsStored, answer.HasSums) = ((flags[0] & 1) != 0, (flags[0] & 2) != 0);
+        answer.IsStored = (flags[0] & 1) != 0;
         _ = reader.TryU32(out uint status);
         _ = reader.TryU32(out answer.Tag);
         _ = reader.TryU32(out answer.Crc);

@@ -17,7 +17,6 @@ internal sealed class RepairCall(RepairLink link, RepairMessage message, long as
     public bool IsSent { get; set; }
     public uint Crc { get; set; }
     public bool IsStored { get; set; }
-    public bool HasSums { get; set; }
     public ulong Version { get; set; }
 
     /// <summary>Lines of a scrub result.</summary>

@@ -91,7 +91,7 @@ internal sealed class RepairLink : IConnectionHandler
         // the asker has given up meanwhile
         if (!_calls.TryGetValue(answer.Tag, out RepairCall? call) || answer.Op != call.Message.Op) { return; }
         (call.Crc, call.Version) = (answer.Crc, answer.Version);
-        (call.IsStored, call.HasSums) = (answer.IsStored, answer.HasSums);
+        call.IsStored = answer.IsStored;
         call.Items = answer.Items.ToArray();
         if (frame.PayloadBytes > 0)
         {

@@ -174,7 +174,6 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
         }
         byte[] body = new byte[RepairAnswer.HeaderBytes + items.Length];
         RepairAnswer answer = new() { Op = message.Op, Tag = message.Tag, Status = status, Items = items };
-        answer.HasSums = shard.Format.KeepsSums;
         Send(body.AsSpan(0, answer.Write(body)), payload);
     }
 
@@ -192,7 +191,6 @@ internal sealed class RepairServer(PgShard shard, IConnection connection) : ICon
             Version = version,
             Crc = crc,
             IsStored = isStored,
-            HasSums = shard.Format.KeepsSums,
         };
         body = body[..answer.Write(body)];
         if (payload is null)

@@ -48,8 +48,8 @@ internal sealed partial class ScrubDriver
         SortedDictionary<DamagedBlock, ulong> suspects = [];
         HistoryScrub histories = new(_shard, pg);
         LostRangeScrub ranges = new(_shard, pg);
-        bool coversHoles = CoversHoles(pg);
-        bool checksOldBlocks = ChecksOldBlocks(pg);
+        bool coversHoles = CoversHoles;
+        bool checksOldBlocks = ChecksOldBlocks;
         List<DamagedBlock> undecided = [];
         for (int round = 0; round < MaxRounds; round++)
         {

@@ -218,14 +218,14 @@ internal sealed partial class ScrubDriver
         return pg is not null;
     }
 
-    /// <summary>True if the marks of a PG get <see cref="ScrubMark.CoversHoles"/>.</summary>
-    private bool CoversHoles(PgReplica pg) => _shard.Format.KeepsSums && !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
+    /// <summary>True if marks get <see cref="ScrubMark.CoversHoles"/>.</summary>
+    private static bool CoversHoles => !Sabotage.Is(SabotageKind.ScrubIgnoresHoles);
 
-    /// <summary>True if the marks of a PG get <see cref="ScrubMark.ChecksOldBlocks"/>.</summary>
-    private bool ChecksOldBlocks(PgReplica pg) => _shard.Map.Cluster is { HasOwnLevel: true } && CoversHoles(pg);
+    /// <summary>True if marks get <see cref="ScrubMark.ChecksOldBlocks"/>.</summary>
+    private bool ChecksOldBlocks => _shard.Map.Cluster is { HasOwnLevel: true } && CoversHoles;
 
     private bool IsDueAfterUpgrade(PgReplica pg) => _shard.Map.Cluster is { ScrubDueMillis: not 0 }
-        && !pg.Scrub.HasCheckedOldBlocks && ChecksOldBlocks(pg) && !Sabotage.Is(SabotageKind.UpgradeWithoutScrub);
+        && !pg.Scrub.HasCheckedOldBlocks && ChecksOldBlocks && !Sabotage.Is(SabotageKind.UpgradeWithoutScrub);
 
     private void WantAfterUpgrade(PgReplica pg, Plan plan)
     {

@@ -41,7 +41,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
     /// <returns>None; NoSpace; Again.</returns>
     public async ReactorTask<Errno> TransferAsync(ObjectInstall install, Term term, bool isUrgent)
     {
-        Errno status = shard.Format.TryKeepSnapshots() ? await _own.ReadAsync() : Errno.Again;
+        Errno status = await _own.ReadAsync();
         if (status == Errno.BadMessage && Histories.Of(_own.Key).Edition == _own.Edition)
         {
             Histories.GiveUp(install.Number);
@@ -68,7 +68,7 @@ internal sealed class HistoryPull(PgShard shard, PgReplica pg, ObjectId obj)
     public async ReactorTask<Errno> RepairAsync(BlockSet suspects, OsdId? model)
     {
         Errno found = await _own.ReadAsync();
-        if (found == Errno.Io || !shard.Format.TryKeepSnapshots()) { return Errno.Again; }
+        if (found == Errno.Io) { return Errno.Again; }
         ulong lost = Live.OwnerOf(found == Errno.None ? _own.LostUpTo : Histories.Of(_own.Key).Newest);
         NewestDamaged = lost;
         if (lost == 0 && model is null && (await VerifyAsync(Live, suspects)).Damaged == 0) { return Errno.NotFound; }

@@ -68,7 +68,7 @@ internal sealed class SnapshotLists(PgShard shard)
             if (shard.Objects.IsDisposed || shard.Host.Failure != Errno.None) { return; }
             ulong epoch = 0;
             foreach (LiveSnapshots live in _waiting.Values) { epoch = Math.Max(epoch, live.Epoch); }
-            if (!shard.Format.TryKeepSnapshots() || await Catalog.RaiseEpochAsync(epoch) != Errno.None) { continue; }
+            if (await Catalog.RaiseEpochAsync(epoch) != Errno.None) { continue; }
             foreach ((ulong image, LiveSnapshots live) in _waiting)
             {
                 if (live.Epoch <= epoch && _waiting.Remove(image)) { Catalog.Follow(image, live); }

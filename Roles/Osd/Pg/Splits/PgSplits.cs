@@ -249,10 +249,6 @@ internal sealed class PgSplits(PgReplica pg, PgShard shard)
     private async ReactorTask PrepareAsync(int depth)
     {
         _early = new ObjectFork(shard.Objects, shard.Mover, pg.Id, Range.Child);
-        while (!shard.Format.TryKeepDepths() && shard.Host.IsStarted)
-        {
-            await shard.Reactor.Delay(Units.NanosPerMilli);
-        }
         Errno moved = await _early.MoveHomeAsync();
         _early = null;
 

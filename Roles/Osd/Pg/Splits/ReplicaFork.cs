@@ -73,8 +73,7 @@ internal sealed class ReplicaFork(PgReplica parent, PgShard shard, ForkRecord re
     {
         await shard.Reactor.Delay(1); // the group is in the middle of its turn
         Errno place = shard.SharedLog.TryGetGroup(Id, out _) ? Errno.Exists : Errno.None;
-        if (!IsRecorded && !await UntilAsync(
-            () => shard.Format.TryKeepDepths() && (place = shard.ClearForFork(Id)) is not Errno.Again))
+        if (!IsRecorded && !await UntilAsync(() => (place = shard.ClearForFork(Id)) is not Errno.Again))
         {
             return;
         }

@@ -134,7 +134,6 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
     /// <summary>Called at the end of a state transfer that the follower has not refused.</summary>
     public void OnTransferEnded(NodeId peer, Errno status, bool wasHeldUp = false)
     {
-        _shard.Space.OnLogUnpinned();
         if (status == Errno.None)
         {
             Reached.Mark("osd: state handed over");

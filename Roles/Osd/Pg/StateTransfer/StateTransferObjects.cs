@@ -193,7 +193,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
     private async ReactorTask<Errno> TakeHistoryAsync(Incoming incoming, Part last)
     {
         (int failures, long mostRoom) = pg.LateFailures.GetValueOrDefault(incoming.Target);
-        long room = shard.Objects.Room.AvailableBytes - shard.Space.FloorOf(Purpose);
+        long room = shard.Objects.Budget.AvailableBytes - shard.Space.FloorOf(Purpose);
         bool isHopeless = failures >= MaxLateFailures && room < mostRoom + (pg.BlocksPerObject * Units.BlockBytes);
         if (isHopeless && last.HasHistory && incoming.Install is not null && !_isStopped)
         {
@@ -237,13 +237,7 @@ internal sealed class StateTransferObjects(PgShard shard, PgReplica pg, ulong in
         {
             return incoming.Status;
         }
-        if (part.HasLost)
-        {
-            Errno status = await shard.Format.AllowLostMarksAsync();
-            if (status != Errno.None) { return status; }
-            await FindLostAsync(incoming.Target, part);
-        }
-        if (await shard.Sums.AdmitAsync(part.Payload, part.Crcs) is var kept and not Errno.None) { return kept; }
+        if (part.HasLost) { await FindLostAsync(incoming.Target, part); }
         for (int i = 0; ; i++)
         {
             Errno written = await incoming.Install.WriteAsync(part.Blocks, part.Payload, part.Crcs, part.HasLost);

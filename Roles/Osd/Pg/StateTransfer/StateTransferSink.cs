@@ -49,8 +49,8 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             connection.Close(Errno.Protocol);
             return;
         }
-        if (_pg is not null && message.TrimEpoch != 0 && (!shard.Format.TryKeepSnapshots()
-            || shard.Objects.History.Catalog.TryRaiseEpoch(message.TrimEpoch) != Errno.None))
+        if (_pg is not null && message.TrimEpoch != 0
+            && shard.Objects.History.Catalog.TryRaiseEpoch(message.TrimEpoch) != Errno.None)
         {
             connection.Close(Errno.Again);
             return;
@@ -72,7 +72,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
                 if (!_objects!.TryTake(in message, frame.Payload)) { connection.Close(Errno.Protocol); }
                 break;
             case StateTransferOp.LostRanges when _pg is not null:
-                RunBusy(TakeLostRangesAsync(_pg, message.Items.ToArray()));
+                Answer(message.Op, _pg.Id, LostRangePages.Unpack(message.Items, _pg, shard.Objects.LostRanges));
                 break;
             case StateTransferOp.End when _pg is not null && _objects!.IsIdle:
                 RunBusy(EndAsync());
@@ -275,7 +275,7 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
     }
 
     /// <summary>True unless two whole objects can arrive.</summary>
-    private bool LacksRoom(PgReplica pg) => shard.Objects.Room.AvailableBytes
+    private bool LacksRoom(PgReplica pg) => shard.Objects.Budget.AvailableBytes
         < shard.Space.FloorOf(_objects!.Purpose) + (2L * pg.BlocksPerObject * Units.BlockBytes);
 
     private static ObjectVersion ReadLine(byte[] lines, int line)
@@ -321,15 +321,6 @@ internal sealed class StateTransferSink(PgShard shard, IConnection connection) :
             _listedUpTo = next[0].Object;
         }
         return true;
-    }
-
-    private async ReactorTask<Errno> TakeLostRangesAsync(PgReplica pg, byte[] page)
-    {
-        Errno status = await shard.Format.AllowLostRangesAsync();
-        if (_isClosed || IsGone(pg)) { return Errno.Canceled; }
-        if (status == Errno.None) { status = LostRangePages.Unpack(page, pg, shard.Objects.LostRanges); }
-        Answer(StateTransferOp.LostRanges, pg.Id, status);
-        return status;
     }
 
     private async ReactorTask<Errno> EndAsync()

@@ -172,7 +172,7 @@ internal partial class ClusterScenario : Scenario
     /// <summary>Draws the spread of a new image: one, two or four PGs, or all.</summary>
     public uint NextSpread()
     {
-        if (!World.HasBands || !BeginsWithSums) { return 0; }
+        if (!World.HasBands || !BeginsUpgraded) { return 0; }
         World.Spreads.Add((1U << World.Prng.Below(4)) % 8 * LeastSpread);
         return World.Spreads[^1];
     }
@@ -265,7 +265,7 @@ internal partial class ClusterScenario : Scenario
     }
 
     /// <summary>False if the cluster begins with plain CRCs, as one of an older version does.</summary>
-    public virtual bool BeginsWithSums => true;
+    public virtual bool BeginsUpgraded => true;
 
     /// <summary>Set it to let the level of such a cluster rise, which switches its checksums.</summary>
     public bool IsUpgraded { get; set; }

@@ -12,8 +12,7 @@ namespace Fastblock.Tests.Sim.Cluster.Scenarios;
 /// and in even seeds a scrub.</summary>
 internal sealed class PlacesScenario : DamageScenario
 {
-    public PlacesScenario(SimWorld world) : base(world, Shape, aimsAtPlaces: true) =>
-        Victim.WriteOnce = WriteOnceMode.New;
+    public PlacesScenario(SimWorld world) : base(world, Shape, aimsAtPlaces: true) { }
 
     public override long ScrubIntervalNanos => IsForScrub ? base.ScrubIntervalNanos : 0;
 

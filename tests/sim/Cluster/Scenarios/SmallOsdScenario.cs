@@ -89,7 +89,7 @@ internal sealed partial class SmallOsdScenario(SimWorld world) : ClusterScenario
         if (!Osds[0].IsStarted || !Osds[^1].IsStarted) { return false; }
         OsdShard small = OnePg.ShardOf(Osds[0]);
         return OnePg.ShardOf(Osds[^1]).Objects.HeldBytes
-            <= small.Objects.HeldBytes + small.Objects.Room.AvailableBytes - (small.Space.ReserveBytes / 2);
+            <= small.Objects.HeldBytes + small.Objects.Budget.AvailableBytes - (small.Space.ReserveBytes / 2);
     }
 
     private void LetSmallOnesFallBehind()

@@ -157,9 +157,7 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
         Mover = new ObjectMover(Store);
         _ofAllRuns.AddRange([Store, Mover]);
         Assert.Equal(0, Store.Load().Damaged);
-        Errno places = Run(Log.UsePlacesAsync(this));
-        if (Device.IsCut) { return false; }
-        Assert.Equal(Errno.None, places);
+        Log.UsePlaces(this);
         OnLoaded?.Invoke();
         if (Device.IsCut) { return false; }
         for (int g = 0; g < _groups.Length; g++)
@@ -177,7 +175,6 @@ internal sealed partial class LoggedObjectWorld : ILogOwner, ILogListener, IRepl
 
     private ObjectStoreOptions OptionsFor(ShardLayout layout) => ObjectStoreOptions.For(layout) with
     {
-        WritesOnce = true,
         AuBytes = 8192,
         ObjectBytes = BlocksPerObject * Units.BlockBytes,
         IdleNanos = IsBusy ? long.MaxValue : 0,

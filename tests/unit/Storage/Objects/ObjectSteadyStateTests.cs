@@ -67,7 +67,6 @@ public sealed class ObjectSteadyStateTests
             DataBytes = 512 * 65536,
             LogBytes = logBytes,
             SegmentBytes = logBytes,
-            WritesOnce = true,
             CrcCacheBytes = 2 * Units.BlockBytes,
         };
         NullRecords records = new();

@@ -66,7 +66,6 @@ internal sealed class ObjectWorld : IDisposable
             MoveBlocks = moveBlocks,
             MoveChunkBlocks = chunk,
             MoveRequestsMax = 3,
-            WritesOnce = true,
             IdleNanos = idleNanos,
             IdleRequestsPerSecond = idleNanos == 0 ? int.MaxValue : 10,
             TrimPauseNanos = 20 * Units.NanosPerMilli,

@@ -83,15 +83,14 @@ public sealed class PagedFormatTests
     }
 
     [Fact]
-    public void The_most_fragmented_object_keeps_to_the_memory_limit_of_a_shard_that_writes_once()
+    public void The_most_fragmented_object_keeps_to_the_memory_limit()
     {
         (uint[] units, ulong[] present) = (new uint[64], new ulong[16]);
         for (uint slot = 0; slot < 64; slot++) { units[slot] = 2 * slot; }
         Array.Fill(present, ~1UL);
         OnodeRecord.Header header = new() { Version = 1, CrcPage = 5 };
         byte[] value = new byte[OnodeRecord.MaxBytes(64, 1024)];
-        Assert.Equal(664, OnodeRecord.Write(in header, units, present, 16, value));
-        Assert.Equal(440, OnodeRecord.Write(in header, units, present, 16, value, writesOnce: true));
+        Assert.Equal(440, OnodeRecord.Write(in header, units, present, 16, value));
         Assert.True(OnodeRecord.ObjectKeyBytes + 440 < ObjectStoreOptions.MeanRecordBytesMax);
         Assert.True(OnodeRecord.TryRead(value.AsSpan(0, 440), _units, _present, 16, out _));
         Assert.Equal(units, _units);

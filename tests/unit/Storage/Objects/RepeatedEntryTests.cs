@@ -15,7 +15,6 @@ public sealed class RepeatedEntryTests
     public void An_older_entry_does_not_replace_a_block_that_is_still_in_the_log(string kind)
     {
         using ObjectWorld world = New(1);
-        world.Store.LostMarks.AreAllowed = true;
         Assert.True(world.TryWrite(Group, Obj(0), 3, 1));
         (ulong index, BlockSource old) = (world.Index, world.Store.Locator.Locate(Group, Obj(0), 3));
         Assert.True(world.TryWrite(Group, Obj(0), 3, 1));

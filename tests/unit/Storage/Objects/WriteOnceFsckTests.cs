@@ -80,9 +80,8 @@ public sealed class WriteOnceFsckTests : IDisposable
     [Fact]
     public void A_block_that_was_given_up_is_told_from_a_damaged_one()
     {
-        _world.Store!.LostMarks.AreAllowed = true;
         ObjectId unwritten = new(new ImageId(Scattered.Id.Image), 100);
-        Assert.Equal(1, _world.Store.MarkHoles(new PgId(Scattered.Id.Group), unwritten, version: 1, blocks: 1));
+        Assert.Equal(1, _world.Store!.MarkHoles(new PgId(Scattered.Id.Group), unwritten, version: 1, blocks: 1));
         Assert.Equal(Errno.None, _world.Run(_world.Store.Writer.FlushAsync()));
         Stop();
         Assert.Equal("marked_lost", Field(OnlyProblem(ObjectDamage.BadBlock), "cause"));

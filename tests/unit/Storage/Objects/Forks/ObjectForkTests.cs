@@ -323,7 +323,6 @@ public sealed class ObjectForkTests
     /// <summary>Makes objects that have two records each, and take no room.</summary>
     private static void MarkLost(ForkWorld world, int objects)
     {
-        world.Store.LostMarks.AreAllowed = true;
         for (uint index = 0; index < objects; index++)
         {
             _ = world.Store.MarkHoles(Parent, Obj(index), version: 7, blocks: 3);

@@ -45,7 +45,6 @@ public sealed class HistoryCostTests(ITestOutputHelper output)
             DataBytes = DataBytes,
             LogBytes = LogBytes,
             SegmentBytes = LogBytes,
-            WritesOnce = true,
         });
         using ObjectMover mover = new(store);
         uint[] crcs = new uint[Blocks];

@@ -325,7 +325,6 @@ public sealed class HistoryTests
         using HistoryWorld world = New(10);
         world.Shard.Discard(0, 0, 3, 1);
         world.MoveHome();
-        world.Store.LostMarks.AreAllowed = true;
         Assert.Equal(1, world.Store.MarkHoles(new PgId(0), Obj(0), world.Shard[0].Applied, Blocks));
         ulong snapshot = world.Take();
         _ = world.Shard.Write(0, 0, 3, 1);
@@ -351,7 +350,6 @@ public sealed class HistoryTests
         if (hasRows) { _ = world.Take(); }
         for (uint index = 0; index < Objects; index++) { _ = world.Shard.Write(0, index, 0, 1); }
         world.MoveHome();
-        world.Store.LostMarks.AreAllowed = true;
         long before = world.Shard.Log!.Statistics.KvRecords;
         for (uint index = 0; index < Objects; index++)
         {
