@@ -24,8 +24,7 @@ internal enum MessageFlags : byte
     /// <summary>AppendReply: this replica was created to join the group and knows no configuration yet.</summary>
     Joining = 16,
 
-    /// <summary>Append: an entry of the leader's own term is committed, so a majority follows its log.
-    /// Absent from older versions.</summary>
+    /// <summary>Append: an entry of the leader's own term is committed, so a majority follows its log.</summary>
     Ready = 32,
 
     /// <summary>Append: the leader has a majority without the receiver, which may therefore refuse entries before its
@@ -33,6 +32,6 @@ internal enum MessageFlags : byte
     Spare = 64,
 
     /// <summary>Vote and pre-vote requests: the candidate has met a doubtful vote. Their replies: the vote is doubtful;
-    /// with Reject, the sender abstains. Older versions ignore it.</summary>
+    /// with Reject, the sender abstains.</summary>
     Doubt = 128,
 }

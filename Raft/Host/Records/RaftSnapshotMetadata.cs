@@ -24,12 +24,12 @@ internal sealed record RaftSnapshotMetadata
     public required Term Term { get; init; }
 
     /// <summary>End of the leader's log after the leader knew that the replica needs the state. Acknowledged entries
-    /// that a damaged log lost lie at or before it. Term 0 = an older version that does not send it: the end of the
+    /// that a damaged log lost lie at or before it. Term 0 = it was not sent, and the end of the
     /// follower's own log is taken.</summary>
     public required LogEnd LeaderEnd { get; init; }
 
-    /// <summary>Members in force at <see cref="Index"/>; null = an older version that does not send them: the
-    /// members known here are taken.</summary>
+    /// <summary>Members in force at <see cref="Index"/>; null = they were not sent, and the members known
+    /// here are taken.</summary>
     public RaftMembers? Members { get; init; }
 
     /// <summary>Index of the entry that brought the members; 0 = the group was founded with them.</summary>
@@ -46,13 +46,12 @@ internal sealed record RaftSnapshotMetadata
         return bytes;
     }
 
-    /// <summary>Encodes the base for the wire. Empty while the founding members are in force, which an
-    /// older version understands.</summary>
+    /// <summary>Encodes the base for the wire. Empty while the founding members are in force.</summary>
     public byte[] EncodeForPeer(LogIndex newest) => newest == default ? [] : Encode();
 
     /// <summary>Decodes bytes from outside.</summary>
-    /// <param name="from">Empty = from an older version.</param>
-    /// <param name="leaderLast">Last index of the leader's log, which an older version sends instead.</param>
+    /// <param name="from">Empty = the founding members are in force.</param>
+    /// <param name="leaderLast">Last index of the leader's log, which counts if there are no bytes.</param>
     /// <returns>Null if the bytes are malformed or contradict themselves.</returns>
     public static RaftSnapshotMetadata? Decode(ReadOnlySpan<byte> from, LogIndex index, Term term, LogIndex leaderLast)
     {

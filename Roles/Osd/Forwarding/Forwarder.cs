@@ -19,7 +19,7 @@ internal sealed class Forwarder(PgShard shard)
     private const int RequestsMax = 1024;
     private const long BytesMax = 2 * Units.MiB;
 
-    /// <summary>Time after which the client asks again. A leader of 0.3.0 answers only the last copy.</summary>
+    /// <summary>Time after which the client asks again.</summary>
     private const long AnswerNanos = 3 * Units.NanosPerSecond;
 
     /// <summary>Requests under way. The low bits of a tag name the place.</summary>

@@ -81,9 +81,6 @@ internal sealed class CopyWatch : ILinkGate
     /// in a run that has found the device to be a copy.</summary>
     public bool IsConfirmed => !_hasFoundCopy && (_patientUntil is not null || (_hasReleased && _held.Count == 0));
 
-    /// <summary>True if the monitors are of a version that knows no old copies, and so gives none up.</summary>
-    public bool AreMonitorsOld { get; set; }
-
     /// <summary>True if the operator has given this OSD up.</summary>
     public bool IsRemoved => !_shard.Map.TryGetOsd(_shard.Identity.Id, out _);
 
@@ -144,7 +141,7 @@ internal sealed class CopyWatch : ILinkGate
     /// this replica lacks.</summary>
     public bool IsInDoubt(RaftGroup group)
     {
-        if (AreMonitorsOld || IsRemoved || Sabotage.Is(SabotageKind.StaleReplicaDeleted)) { return false; }
+        if (IsRemoved || Sabotage.Is(SabotageKind.StaleReplicaDeleted)) { return false; }
         foreach (NodeId id in group.Members.All)
         {
             if (!IsSound(group, id) && id != _shard.Self && group.Members.IsVoter(id)) { return true; }

@@ -22,7 +22,6 @@ internal sealed class MonWitness
     private OsdPositions? _shown;
     private OsdPositions? _offered;
     private bool _hasServed;
-    private bool _areOld;
 
     /// <summary>Adds the next shard, before it serves.</summary>
     public void Add(PgShard shard, CopyWatch watch)
@@ -57,16 +56,11 @@ internal sealed class MonWitness
     }
 
     /// <summary>Judges the positions in an answer of the monitors.</summary>
-    /// <param name="shown">Null if the monitors are of an older version, which confirms every start.</param>
+    /// <param name="shown">Null if the answer has none.</param>
     /// <param name="reports">The newest report of each shard.</param>
     public void OnAnswer(OsdPositions? shown, ShardReport?[] reports)
     {
         _shown = null;
-        if (_areOld != (shown is null))
-        {
-            bool areOld = _areOld = shown is null;
-            for (int i = 0; i < _shards.Count; i++) { Tell(i, watch => watch.AreMonitorsOld = areOld); }
-        }
         bool isOffer = shown is not null && shown.Equals(_offered);
         if (isOffer) { _offered = null; }
         for (int i = 0; i < Math.Min(shown?.Shards.Count ?? 0, reports.Length); i++)

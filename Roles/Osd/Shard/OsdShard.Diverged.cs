@@ -69,7 +69,7 @@ internal sealed partial class OsdShard
         bool isKept = _boots == 0 && !Copies.IsRemoved && !Sabotage.Is(SabotageKind.StaleMapTaken);
         if (pg.Aside.Reason is PgAside.Restored && info.State is not PgState.Creating)
         {
-            isKept = !Copies.AreMonitorsOld && !Copies.IsRemoved && (info.IsReported(OwnMember) || !pg.MayGo);
+            isKept = !Copies.IsRemoved && (info.IsReported(OwnMember) || !pg.MayGo);
         }
         if (!isKept || Sabotage.Is(SabotageKind.PassedCopyDeleted)) { return false; }
         _ = _unsettled.Add(pg.Id);

@@ -14,7 +14,7 @@ using Xunit;
 namespace Fastblock.Tests.Sim.Cluster;
 
 /// <summary>Devices that were copied one after the other from a running cluster: two of three replicas have
-/// forgotten what they acknowledged. The OSDs tell no positions, so only the logs show it.</summary>
+/// forgotten what they acknowledged. The OSDs ignore their witnesses, so only the logs show it.</summary>
 public sealed class CopiedDevicesTests
 {
     [Theory]
@@ -25,7 +25,8 @@ public sealed class CopiedDevicesTests
     [InlineData(4, 3, true)]
     public void Replicas_of_different_moments_become_one_again(ulong seed, int elections, bool keepsNewest)
     {
-        SimResult result = SimRunner.Run("copied", seed, world => new CopiedDevices(world, elections, keepsNewest));
+        SimResult result = SimRunner.Run("copied", seed, world => new CopiedDevices(world, elections, keepsNewest),
+            new SimOptions { Sabotage = SabotageKind.PositionsIgnored });
         if (result.Failure != null) { throw new SimFailure(result.Report); }
     }
 

@@ -89,8 +89,6 @@ public sealed class SingleCopyTests
 
         public bool IsDeadIn => Admin.Map.Osds.Single(osd => osd.Id.Value == Dead.Id).In;
 
-        public override bool BeginsUpgraded => true;
-
         public void JoinThird()
         {
             OsdNode third = new(this, Osds.Count);

@@ -26,7 +26,7 @@ internal ref struct RepairAnswer
     /// <summary>Block: the stored checksum of the payload.</summary>
     public uint Crc;
 
-    /// <summary>Block: true if it is no hole. Older versions never say so.</summary>
+    /// <summary>Block: true if it is no hole.</summary>
     public bool IsStored;
 
     /// <summary>Version of the object that the answer was read from.</summary>

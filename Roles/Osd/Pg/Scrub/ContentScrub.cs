@@ -10,8 +10,8 @@ using Fastblock.Storage.Objects;
 
 namespace Fastblock.Roles.Osd.Pg.Scrub;
 
-/// <summary>Compares the contents of blocks that were written before the switch to <see cref="BlockSum"/>. They have a
-/// plain CRC, which an older version of the block may match, too. So equal checksums do not show that a device has
+/// <summary>Compares the contents of blocks of releases that knew no <see cref="BlockSum"/>. They have a
+/// plain CRC, which former contents of the block may match, too. So equal checksums do not show that a device has
 /// kept the last write (docs/design/object-store.md, "Checksums").</summary>
 /// <param name="checksOldBlocks">As in the mark.</param>
 internal sealed class ContentScrub(PgShard shard, PgReplica pg, Log log, bool checksOldBlocks)

@@ -26,8 +26,8 @@ internal readonly record struct ScrubMark
     /// <summary>True if the blocks have just been read: only the checksums are needed.</summary>
     public bool IsRepetition { get; init; }
 
-    /// <summary>True if the results tell holes from stored zeros, and cover lost ranges. Older versions would ignore
-    /// that, and seem to differ.</summary>
+    /// <summary>True if the results tell holes from stored zeros, and cover lost ranges. Marks in the logs of older
+    /// releases lack it.</summary>
     public bool CoversHoles { get; init; }
 
     /// <summary>True if the contents of all blocks with plain CRCs are compared, even those of snapshots and of objects

@@ -264,10 +264,10 @@ internal partial class ClusterScenario : Scenario
         _nemesis.HealAll();
     }
 
-    /// <summary>False if the cluster begins with plain CRCs, as one of an older version does.</summary>
+    /// <summary>False if the cluster begins at the level of the previous release.</summary>
     public virtual bool BeginsUpgraded => true;
 
-    /// <summary>Set it to let the level of such a cluster rise, which switches its checksums.</summary>
+    /// <summary>Set it to let the level of such a cluster rise, which has its old blocks scrubbed.</summary>
     public bool IsUpgraded { get; set; }
 
     /// <summary>True if the OSDs have heard that every PG has checked its blocks with plain CRCs.</summary>
