@@ -237,7 +237,7 @@ internal enum SabotageKind
     /// assumes that they are empty.</summary>
     ObjectsUnnoted,
 
-    /// <summary>A replica that its group contradicts goes on taking part.</summary>
+    /// <summary>A replica that its group contradicts goes on taking part, and no witness stops it before.</summary>
     DivergedReplicaKept,
 
     /// <summary>A replica that its group has gone on without is deleted unasked.</summary>

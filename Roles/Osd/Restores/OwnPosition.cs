@@ -49,7 +49,7 @@ internal sealed class OwnPosition(PgShard shard, AsideReplicas aside, Action<Err
     /// <inheritdoc cref="ShardRuns.IsForeign"/>
     public static bool IsForeign(ShardRuns runs, LogPosition word, ulong toldBatch) =>
         runs.IsForeign(word, Sabotage.Is(SabotageKind.PresentRunTrusted) ? ulong.MaxValue : toldBatch)
-        && !Sabotage.Is(SabotageKind.PositionsIgnored);
+        && !Sabotage.Is(SabotageKind.PositionsIgnored) && !Sabotage.Is(SabotageKind.DivergedReplicaKept);
 
     /// <summary>Sets all replicas aside, and then begins the line. Does nothing if the shard has reached it.</summary>
     /// <returns>True if the device is an old copy; false also if it is merely empty.</returns>

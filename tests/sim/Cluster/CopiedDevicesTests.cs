@@ -25,8 +25,9 @@ public sealed class CopiedDevicesTests
     [InlineData(4, 3, true)]
     public void Replicas_of_different_moments_become_one_again(ulong seed, int elections, bool keepsNewest)
     {
+        SabotageKind defect = Sabotage.InUse is SabotageKind.None ? SabotageKind.PositionsIgnored : Sabotage.InUse;
         SimResult result = SimRunner.Run("copied", seed, world => new CopiedDevices(world, elections, keepsNewest),
-            new SimOptions { Sabotage = SabotageKind.PositionsIgnored });
+            new SimOptions { Sabotage = defect });
         if (result.Failure != null) { throw new SimFailure(result.Report); }
     }
 

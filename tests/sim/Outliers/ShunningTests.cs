@@ -197,13 +197,14 @@ public sealed class ShunningTests
         Assert.Equal(leads, LedBy(trio.Victim).Any());
     }, Enum.Parse<SabotageKind>(defect));
 
-    /// <summary>The older OSD has no opinion, and that of one peer shuns no OSD.</summary>
+    /// <summary>The victim has no floor, so it does not heed the opinion of its peers.</summary>
     [Theory]
     [InlineData(nameof(SabotageKind.None), false)]
     [InlineData(nameof(SabotageKind.FlappingOsdLeads), false)]
     [InlineData(nameof(SabotageKind.LostPeerPreferred), true)]
     public void A_leader_does_not_give_way_to_an_OSD_that_it_keeps_losing(string defect, bool givesWay) => Run(trio =>
     {
+        ShardOf(trio.Victim).Outliers.FloorNanos = 0;
         for (int i = 0; i < 2; i++)
         {
             trio.Sim.RunFor(5 * Second);

@@ -280,7 +280,8 @@ public sealed class HistoryRescueTests : IDisposable
         _ = FillObject();
         _rig.Store(Pg.Leader, Pg.Followers[1]);
         OsdShard shard = OnePg.ShardOf(Follower);
-        long ballast = (shard.Objects.Budget.AvailableBytes - shard.Space.FloorOf(RoomPurpose.CatchUp) - (10 * Units.MiB))
+        long ballast =
+            (shard.Objects.Budget.AvailableBytes - shard.Space.FloorOf(RoomPurpose.CatchUp) - (10 * Units.MiB))
             / Units.BlockBytes;
         if (!startsWithRoom) { shard.Objects.Budget.Installing += ballast; }
         Follower.Disk.Faults = new DiskFaults { ReadDelayNanos = 15 * Units.NanosPerMilli };
