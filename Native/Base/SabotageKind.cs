@@ -421,9 +421,6 @@ internal enum SabotageKind
     /// <summary>A PG takes and merges writes while those that it has given up may still be applied.</summary>
     GivenUpWritesOvertaken,
 
-    /// <summary>A stalled PG refuses a comparison for good, although its first attempt may still commit.</summary>
-    StalledComparisonRefused,
-
     /// <summary>A PG counts as stalled after a fixed time, however long writes usually wait.</summary>
     SlowPgTakenForStalled,
 

@@ -81,8 +81,7 @@ internal sealed partial class PgWrites(PgReplica replica, PgShard shard)
             return;
         }
         // No refusal may be final now: this may be the repetition of an entry that will still commit.
-        if ((IsStalled || IsOnTrial)
-            && !(Sabotage.Is(SabotageKind.StalledComparisonRefused) && RefusalOfComparison(in header) is not null))
+        if (IsStalled || IsOnTrial)
         {
             _pg.RefuseStalled(link, request.Tag);
             return;

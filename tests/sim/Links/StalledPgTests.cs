@@ -42,10 +42,6 @@ public sealed class StalledPgTests
             pg.Ask(tag, shard => pg.Client.Compare(shard, sequence: 1, expected, written: 5, tag: tag));
     }
 
-    [Fact]
-    public void A_final_refusal_is_noticed() => Defect.MustBeNoticed(SabotageKind.StalledComparisonRefused,
-        "NotSupported while", () => A_comparison_that_was_given_up_ends_as_its_entry_does(matches: true));
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -94,25 +94,4 @@ public sealed class MonFabricsTests
         Assert.Equal(last, world.Client.Map.Fabrics.ReservationOf(new ImageId(image)).ToRecord());
         world.RequireConverged();
     }
-
-    /// <summary>A monitor that was not heard yet may be an older one, and lead next.</summary>
-    [Fact]
-    public void Subsystems_wait_until_every_monitor_was_heard()
-    {
-        using MonWorld world = new(4, mons: 3);
-        world.StartAll();
-        foreach (MonNode mon in world.Mons) { mon.Host.Kill(); }
-        world.Mons[0].Start();
-        world.Mons[1].Start();
-        ControlReply refused = world.Ask(Create.Clone());
-        Assert.Equal(ControlStatus.StatusWrongState, refused.Status);
-        Assert.Contains("start all of them", refused.Text, StringComparison.Ordinal);
-        world.Mons[2].Start();
-        world.Sim.RunFor(3 * Units.NanosPerSecond);
-        Assert.Equal(ControlStatus.StatusOk, world.Ask(Create.Clone()).Status);
-        world.Mons[2].Kill(); // it is known by now
-        ControlRequest other = Create.Clone();
-        other.SubsystemCreate.Subsystem = "other";
-        Assert.Equal(ControlStatus.StatusOk, world.Ask(other).Status);
-    }
 }

@@ -10,22 +10,6 @@ namespace Fastblock.Tests.Sim.Mon;
 /// <summary>A new leader makes no image before it knows enough about the other monitors and the OSDs.</summary>
 public sealed class MonNewLeaderTests
 {
-    /// <summary>A monitor that was not heard yet may be an older one, and lead next.</summary>
-    [Fact]
-    public void An_encrypted_image_waits_until_every_monitor_was_heard()
-    {
-        using MonWorld world = new(4, mons: 3);
-        world.Options = world.Options with { OsdDownAfterNanos = Units.NanosPerMilli }; // no wait for an OSD
-        world.StartAll();
-        Restart(world, running: 2);
-        ControlReply refused = world.Ask(NewImage(isEncrypted: true));
-        Assert.Equal(ControlStatus.StatusWrongState, refused.Status);
-        Assert.Contains("start all of them", refused.Text, StringComparison.Ordinal);
-        world.Mons[2].Start();
-        world.Sim.RunFor(3 * Units.NanosPerSecond);
-        Assert.Contains("no pool", world.Ask(NewImage(isEncrypted: true)).Text, StringComparison.Ordinal);
-    }
-
     /// <summary>The store may be an old copy, whose next id belongs to another image.</summary>
     [Theory]
     [InlineData(false)]

@@ -9,7 +9,7 @@ namespace Fastblock.Tests.Sim.Room;
 
 public sealed class FullPeerTests
 {
-    /// <summary>A follower of an older version never says that it takes them.</summary>
+    /// <summary>The other follower is down, so the group cannot spare the full one.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -19,6 +19,7 @@ public sealed class FullPeerTests
         world.StartAll();
         ReplicaNode leader = world.WaitForLeader();
         ReplicaNode full = world.Nodes[(int)((leader.Id.Value + 1) % 3)];
+        world.Nodes[(int)((leader.Id.Value + 2) % 3)].Kill();
         (full.Host!.IsStoreFull, full.Host.TakesOverwrites) = (true, takesThem);
         _ = world.Propose(leader, 1, blocks: 1);
         world.Sim.RunFor(Units.NanosPerSecond);

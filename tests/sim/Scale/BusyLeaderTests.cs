@@ -142,7 +142,7 @@ public sealed class BusyLeaderTests : IDisposable
 
     [Fact]
     public void Only_a_single_renewal_ends_an_owner() => Assert.Equal([Ok, Ok, Refused],
-        Renew([Own("a"), Own("b"), new(Own("c")) { Generation = 1 }]));
+        Renew([Own("a"), Own("of-several-writers", shares: true), new(Own("c")) { Generation = 1 }]));
 
     [Fact]
     public void An_owner_that_a_batch_ends_is_noticed() =>
@@ -169,10 +169,12 @@ public sealed class BusyLeaderTests : IDisposable
         return [.. boxes.Select(box => box[0])];
     }
 
-    private ImageRenewRequest Own(string name)
+    /// <param name="shares">True for one of several writers, whose renewals no batch grants.</param>
+    private ImageRenewRequest Own(string name, bool shares = false)
     {
         ulong id = _world.Ask(Create(name)).ImageCreateResult.Id;
-        ImageAcquireRequest acquire = new() { Image = id, Instance = Owner };
+        if (shares) { Assert.Equal(Ok, _world.Ask(new() { ImageWriters = new() { Image = id, Writers = 2 } }).Status); }
+        ImageAcquireRequest acquire = new() { Image = id, Instance = Owner, Shares = shares };
         ulong generation = _world.Ask(new() { ImageAcquire = acquire }).ImageAcquireResult.Generation;
         return new() { Image = id, Instance = Owner, Generation = generation };
     }
