@@ -33,9 +33,9 @@ internal sealed class HistoryRig : IDisposable
     private ulong _writes;
 
     /// <param name="isPair">True for two replicas beside a spare OSD.</param>
-    public HistoryRig(bool isPair = false)
+    public HistoryRig(bool isPair = false, ulong seed = 31)
     {
-        Pg = new(31, isPair: isPair);
+        Pg = new(seed, isPair: isPair);
         _admin = new AdminNode(Pg, "backup");
         _admin.Start();
     }

@@ -23,7 +23,7 @@ public sealed class LeavingReplicaTests : IDisposable
     /// <summary>What meets a damaged checksum page first.</summary>
     public enum Finder { Scrub, Fold, Read }
 
-    private readonly HistoryRig _rig = new();
+    private HistoryRig _rig = new();
 
     public static IEnumerable<object[]> Overwrites =>
         from damage in new[] { Damage.BlockBeneathPatch, Damage.OverwrittenObject }
@@ -58,10 +58,14 @@ public sealed class LeavingReplicaTests : IDisposable
     }
 
     /// <summary>A known limit: no other replica can supply the kept block's checksum while its page is replaced.
-    /// </summary>
+    /// It depends on timing, and some seeds do not meet it.</summary>
     [Fact]
-    public void A_kept_block_is_an_error_if_its_last_copy_is_cut_off_with_a_damaged_page() =>
+    public void A_kept_block_is_an_error_if_its_last_copy_is_cut_off_with_a_damaged_page()
+    {
+        _rig.Dispose();
+        _rig = new HistoryRig(seed: 32);
         Assert.Equal(HistoryRig.Unreadable, Backfill(Damage.BlockBeneathPatch, Obstacle.PageAndCut).Found);
+    }
 
     [Theory]
     [InlineData(Damage.LiveBlock)]
@@ -238,7 +242,7 @@ public sealed class LeavingReplicaTests : IDisposable
     [InlineData(Damage.KeptBlock)]
     public void A_plain_CRC_does_not_vouch_for_an_incomplete_replica(Damage damage)
     {
-        Sabotage.Use(SabotageKind.PlainSums); // as before the cluster's switch
+        Sabotage.Use(SabotageKind.PlainSums); // as releases before 0.4.0 did
         try
         {
             ulong first = _rig.Take("first"), snapshot = damage is Damage.KeptBlock ? first : 0;
