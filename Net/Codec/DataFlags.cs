@@ -1,5 +1,4 @@
 using System;
-using Fastblock.Net.Transport;
 
 namespace Fastblock.Net.Codec;
 

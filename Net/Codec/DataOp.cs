@@ -1,4 +1,3 @@
-using Fastblock.Net.Transport;
 
 namespace Fastblock.Net.Codec;
 

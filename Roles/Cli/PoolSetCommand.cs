@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.IO;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Cli.Images;
 using Fastblock.Roles.Cli.Limits;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.CommandLine;

@@ -4,7 +4,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 using Fastblock.Native.Base;
-using Fastblock.Raft.Host.Wire;
 
 // Records of a replica in the shard's key-value store (docs/internals/on-disk-format.md). All little-endian, reserved
 // bytes 0.

@@ -5,7 +5,6 @@ using System.Linq;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Roles.Cli.Copy.Work;
 using Fastblock.Roles.Client.Backups;
 using Fastblock.Roles.Client.Backups.Format;

@@ -6,7 +6,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.OpenSsl;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Sessions;

@@ -1,9 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 

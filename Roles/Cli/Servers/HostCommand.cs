@@ -7,7 +7,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Cli.Access;
 using Fastblock.Roles.Client.Admin;
-using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;

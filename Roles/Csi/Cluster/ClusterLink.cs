@@ -5,7 +5,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Admin;
 using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Images.Routing;
-using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Shared.Cluster;
 

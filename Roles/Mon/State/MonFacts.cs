@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Settings;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;

@@ -5,7 +5,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Client.Admin;
-using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Client.Sessions;
 using Fastblock.Roles.Shared.Access.KeyFiles;
 using Fastblock.Roles.Shared.Cluster;

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Errors;
 

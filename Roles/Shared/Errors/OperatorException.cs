@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
 
 namespace Fastblock.Roles.Shared.Errors;
 

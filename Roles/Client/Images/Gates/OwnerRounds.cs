@@ -1,7 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;

@@ -2,7 +2,6 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Client.Images.Ownership;

@@ -7,7 +7,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.CommandLine;

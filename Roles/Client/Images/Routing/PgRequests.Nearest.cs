@@ -1,6 +1,5 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Client.Images.Routing;

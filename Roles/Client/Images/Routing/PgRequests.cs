@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 
 namespace Fastblock.Roles.Client.Images.Routing;

@@ -1,6 +1,5 @@
 using System.Linq;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Decisions.Common;
 using Fastblock.Roles.Mon.State;
 using Fastblock.Roles.Mon.Store;

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Raft.Host;
 using Fastblock.Raft.Host.Wire;

@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg.Repair;
 
 namespace Fastblock.Roles.Osd.Pg.Scrub;
