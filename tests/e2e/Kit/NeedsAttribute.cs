@@ -1,12 +1,10 @@
 using System.Collections.Generic;
 using Xunit;
-using Xunit.Sdk;
 
 namespace Fastblock.Tests.E2e.Kit;
 
 /// <summary>A test that needs programs which .ci/run installs; where one is missing it is skipped and says which.
-/// What can only be seen while it runs it says by <see cref="CannotRunHereException"/>.</summary>
-[XunitTestCaseDiscoverer("Fastblock.Tests.E2e.Kit.SkippableDiscoverer", "Fastblock.Tests")]
+/// What can only be seen while it runs it says by <see cref="Assert.Skip"/>.</summary>
 internal sealed class NeedsAttribute : FactAttribute
 {
     public NeedsAttribute(params string[] programs) => Skip = WhyNot(programs);

@@ -1,12 +1,10 @@
 using Fastblock.Tests.Unit.Config;
 using Xunit;
-using Xunit.Sdk;
 
 namespace Fastblock.Tests.E2e.Kit;
 
 /// <summary>As <see cref="NeedsAttribute"/>, for a test that also needs the executable of a release. Without the
 /// history of git it is skipped under another name. .ci/skips lists only that one, so any other skip fails.</summary>
-[XunitTestCaseDiscoverer("Fastblock.Tests.E2e.Kit.SkippableDiscoverer", "Fastblock.Tests")]
 internal sealed class NeedsReleaseAttribute : FactAttribute
 {
     private const int NoHistory = 77;

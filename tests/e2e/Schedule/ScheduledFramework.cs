@@ -1,28 +1,33 @@
 using System.Collections.Generic;
 using System.Reflection;
+using System.Threading;
+using System.Threading.Tasks;
+using Fastblock.Tests.E2e.Schedule;
 using Xunit;
-using Xunit.Abstractions;
 using Xunit.Sdk;
+using Xunit.v3;
 
-[assembly: TestFramework("Fastblock.Tests.E2e.Schedule.ScheduledFramework", "Fastblock.Tests")]
+[assembly: TestFramework(typeof(ScheduledFramework))]
+[assembly: TestMethodOrderer(typeof(FixedOrder))]
+[assembly: TestCaseOrderer(typeof(FixedOrder))]
 
 namespace Fastblock.Tests.E2e.Schedule;
 
 /// <summary>Xunit with <see cref="ScheduledRunner"/>.</summary>
-public sealed class ScheduledFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+public sealed class ScheduledFramework : XunitTestFramework
 {
-    protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
-        new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+    private readonly string? _configFile;
 
-    private sealed class Executor(AssemblyName name, ISourceInformationProvider sources, IMessageSink diagnostics)
-        : XunitTestFrameworkExecutor(name, sources, diagnostics)
+    public ScheduledFramework(string? configFile) : base(configFile) => _configFile = configFile;
+
+    protected override ITestFrameworkExecutor CreateExecutor(Assembly assembly) =>
+        new Executor(new XunitTestAssembly(assembly, _configFile));
+
+    private sealed class Executor(IXunitTestAssembly assembly) : XunitTestFrameworkExecutor(assembly)
     {
-        protected override async void RunTestCases(IEnumerable<IXunitTestCase> testCases,
-            IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions)
-        {
-            using ScheduledRunner runner =
-                new(TestAssembly, testCases, DiagnosticMessageSink, executionMessageSink, executionOptions);
-            _ = await runner.RunAsync();
-        }
+        public override async ValueTask RunTestCases(IReadOnlyCollection<IXunitTestCase> testCases,
+            IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions,
+            CancellationToken cancellationToken) => _ = await new ScheduledRunner()
+                .Run(TestAssembly, testCases, executionMessageSink, executionOptions, cancellationToken);
     }
 }

@@ -11,17 +11,15 @@ using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Sim.Disk;
 using Fastblock.Tests.Unit.Config;
 using Fastblock.Tests.Unit.Kit;
-using Xunit.Abstractions;
 using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Fastblock.Tests.E2e.Schedule;
 
 /// <summary>Runs the classes of tests in an order that keeps two cores busy. Tests with real clusters mostly wait, so
 /// several run side by side. The simulator, which cannot be late, takes the processor time that they leave. The
 /// longest classes start first, so that no lane ends long after the others.</summary>
-internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerable<IXunitTestCase> cases,
-    IMessageSink diagnostics, IMessageSink results, ITestFrameworkExecutionOptions options)
-    : XunitTestAssemblyRunner(assembly, cases, diagnostics, results, options)
+internal sealed partial class ScheduledRunner : XunitTestAssemblyRunner
 {
     /// <summary>Nice value of the simulator's threads.</summary>
     private const int Modest = 7;
@@ -43,13 +41,22 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
         Alone,
     }
 
-    protected override async Task<RunSummary> RunTestCollectionsAsync(IMessageBus messageBus,
-        CancellationTokenSource cancellationTokenSource)
+    /// <summary>True on the thread of a lane.</summary>
+    [field: ThreadStatic]
+    public static bool IsOnLane { get; private set; }
+
+    protected override async ValueTask<RunSummary> RunTestCollections(XunitTestAssemblyRunnerContext ctxt,
+        Exception? exception)
     {
+        if (exception is not null) { return await base.RunTestCollections(ctxt, exception); } // fails every test
+        IReadOnlyCollection<IXunitTestCase> cases = ctxt.TestCases;
+        // Xunit's own runner would call this a success.
+        if (cases.Count == 0) { throw new InvalidOperationException("no test matches the filter"); }
         RunSummary all = new();
-        IEnumerable<IXunitTestCase> chosen = TestCases.All(IsSoak) ? TestCases : TestCases.Where(one => !IsSoak(one));
+        Lock allLock = new();
+        IEnumerable<IXunitTestCase> chosen = cases.All(IsSoak) ? cases : cases.Where(one => !IsSoak(one));
         ClassTimes times = ClassTimes.Read();
-        bool isWhole = Tier.IsWhole(TestCases);
+        bool isWhole = Tier.IsWhole(cases);
         string? leftOut = null;
         if (isWhole && Environment.GetEnvironmentVariable("FASTBLOCK_TESTS") != "all")
         {
@@ -57,7 +64,8 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
         }
         ILookup<Kind, IXunitTestCase[]> classes = chosen.GroupBy(NameOf)
             .OrderByDescending(one => times.SecondsOf(one.Key)).ThenBy(one => one.Key, StringComparer.Ordinal)
-            .Select(one => one.ToArray()).ToLookup(KindOf);
+            .Select(one => one.ToArray())
+            .ToLookup(one => ctxt.ParallelMode is ParallelMode.None ? Kind.Alone : KindOf(one));
         ConcurrentQueue<IXunitTestCase[]> guests = new(classes[Kind.Guest]), clusters = new(classes[Kind.Cluster]),
             simulations = new(classes[Kind.Simulator]), units = new(classes[Kind.Unit]);
 
@@ -76,9 +84,9 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
         EndPhase("clusters, guests and the simulator");
         await Lane(0, new ConcurrentQueue<IXunitTestCase[]>(classes[Kind.Alone]));
         EndPhase("tests that run alone");
-        if (leftOut is not null && TestCases.FirstOrDefault(Tier.IsFullOnly) is { } place)
+        if (leftOut is not null && cases.FirstOrDefault(Tier.IsFullOnly) is { } place)
         {
-            IXunitTestCase[] note = [new NoteCase(DiagnosticMessageSink, place, leftOut)];
+            IXunitTestCase[] note = [Note(leftOut, place)];
             await Lane(0, new ConcurrentQueue<IXunitTestCase[]>([note]));
         }
         else if (isWhole && leftOut is null)
@@ -98,22 +106,29 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
         // A thread of its own, since a thread cannot get its priority back.
         Task Lane(int nice, params ConcurrentQueue<IXunitTestCase[]>[] queues) => Task.Factory.StartNew(() =>
         {
+            IsOnLane = true;
             if (nice != 0) { _ = setpriority(0, 0, nice); }
             TestBuffers.FreeAll();
             foreach (ConcurrentQueue<IXunitTestCase[]> queue in queues)
             {
-                while (!cancellationTokenSource.IsCancellationRequested && queue.TryDequeue(out IXunitTestCase[]? one))
+                while (!ctxt.CancellationTokenSource.IsCancellationRequested
+                    && queue.TryDequeue(out IXunitTestCase[]? one))
                 {
                     TimeSpan began = TimeFor(one);
-                    RunSummary summary = RunTestCollectionAsync(messageBus, one[0].TestMethod.TestClass.TestCollection,
-                        one, cancellationTokenSource).GetAwaiter().GetResult();
+                    RunSummary summary = OneThreadRunner.Run(ctxt, one);
                     times.Note(NameOf(one[0]), TimeFor(one) - began);
                     FreeMemory();
-                    lock (all) { all.Aggregate(summary); }
+                    lock (allLock) { all.Aggregate(summary); }
                 }
             }
         }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
+
+    /// <summary>Makes a skipped test whose name is a note to the user. `dotnet test` shows no other output of a good
+    /// run, and accepts results only for tests that it has discovered.</summary>
+    /// <param name="leftOut">A test that does not run. The note takes its place.</param>
+    private static XunitTestCase Note(string text, IXunitTestCase leftOut) => new(leftOut.TestMethod, text,
+        leftOut.UniqueID, @explicit: false, skipReason: text, testMethodArguments: Tier.ArgumentsOf(leftOut));
 
     /// <summary>Frees what a class has left. The collector does not feel the unmanaged memory that waits for
     /// finalizers, and the C library keeps freed pages between used ones.</summary>
@@ -142,18 +157,17 @@ internal sealed partial class ScheduledRunner(ITestAssembly assembly, IEnumerabl
     }
 
     /// <summary>The classes of tests/soak run only if a filter chooses nothing else.</summary>
-    private static bool IsSoak(IXunitTestCase one) =>
-        one.TestMethod.TestClass.Class.Name.Contains(".Soak.", StringComparison.Ordinal);
+    private static bool IsSoak(IXunitTestCase one) => one.TestClassName.Contains(".Soak.", StringComparison.Ordinal);
 
     private static Kind KindOf(IXunitTestCase[] ofOneClass)
     {
-        ITestClass tests = ofOneClass[0].TestMethod.TestClass;
-        return tests.TestCollection.DisplayName switch
+        IXunitTestClass tests = ofOneClass[0].TestClass;
+        return tests.TestCollection.TestCollectionDisplayName switch
         {
             E2eCollection.Guests => Kind.Guest,
             E2eCollection.Name => Kind.Cluster,
             "kernel" => Kind.Alone,
-            _ => tests.Class.Name.Contains(".Sim.", StringComparison.Ordinal) ? Kind.Simulator : Kind.Unit,
+            _ => tests.TestClassName.Contains(".Sim.", StringComparison.Ordinal) ? Kind.Simulator : Kind.Unit,
         };
     }
 

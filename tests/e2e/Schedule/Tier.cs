@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Reflection;
 using Xunit;
-using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Fastblock.Tests.E2e.Schedule;
 
@@ -31,9 +31,12 @@ internal static class Tier
     }
 
     /// <summary>Returns the class of a test with its namespace, less the root that all share.</summary>
-    public static string ClassOf(IXunitTestCase one) => one.TestMethod.TestClass.Class.Name[Root.Length..];
+    public static string ClassOf(IXunitTestCase one) => one.TestClassName[Root.Length..];
 
-    public static string MethodOf(IXunitTestCase one) => $"{ClassOf(one)}.{one.Method.Name}";
+    public static string MethodOf(IXunitTestCase one) => $"{ClassOf(one)}.{one.TestMethodName}";
+
+    /// <summary>Returns the row of a theory. xunit.runner.json makes each row a test of its own.</summary>
+    public static object?[] ArgumentsOf(IXunitTestCase one) => (one as XunitTestCase)?.TestMethodArguments ?? [];
 
     public static bool IsFullOnly(IXunitTestCase one) => one.Traits.GetValueOrDefault(Trait)?.Contains(Full) is true;
 
@@ -49,7 +52,7 @@ internal static class Tier
             else if (tests.Any(IsSeed))
             {
                 seeds += Keep(tests, tests.Where(IsSeed).GroupBy(MethodOf)
-                    .SelectMany(rows => rows.OrderBy(row => row.TestMethodArguments[0]).Take(QuickSeeds)));
+                    .SelectMany(rows => rows.OrderBy(row => ArgumentsOf(row)[0]).Take(QuickSeeds)));
             }
             else if (times.SecondsOf(tests.Key) > SlowSeconds) { slow += tests.Count(); }
             else { slow += Keep(tests, tests.Where(one => !IsFullOnly(one))); }
@@ -69,5 +72,5 @@ internal static class Tier
 
     /// <summary>True for one of the seeds that a scenario of the simulator lists.</summary>
     private static bool IsSeed(IXunitTestCase one) => ClassOf(one).StartsWith("Sim.", StringComparison.Ordinal)
-        && one.TestMethodArguments is [ulong] && one.Method.GetCustomAttributes(typeof(MemberDataAttribute)).Any();
+        && ArgumentsOf(one) is [ulong] && one.TestMethod.Method.IsDefined(typeof(MemberDataAttribute));
 }

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Reflection;
 using Fastblock.Native.Base;
-using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Fastblock.Tests.Sim.Harness;
 
@@ -17,13 +17,13 @@ internal sealed class ReachesAttribute(string mark) : BeforeAfterTestAttribute
 
     public string Mark => mark;
 
-    public override void Before(MethodInfo methodUnderTest)
+    public override void Before(MethodInfo methodUnderTest, IXunitTest test)
     {
         _reached = [];
         Reached.Collect(static reached => _reached!.Add(reached));
     }
 
-    public override void After(MethodInfo methodUnderTest)
+    public override void After(MethodInfo methodUnderTest, IXunitTest test)
     {
         Reached.Collect(null);
         bool isReached = _reached?.Remove(mark) ?? false;

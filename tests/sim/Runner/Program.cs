@@ -6,14 +6,16 @@ using Fastblock.Tests.Unit.Nvmf.Kit;
 namespace Fastblock.Tests.Sim.Runner;
 
 /// <summary>The test assembly as a program: long runs of the simulator, see docs/internals/simulator.md, a disk for
-/// measurements, and tests without the SDK. `dotnet test` does not come by here.</summary>
+/// measurements, and the tests themselves, with or without the SDK.</summary>
 internal static class Program
 {
     private const double ProgressMinutes = 1.0 / 6;
 
     public static int Main(string[] arguments)
     {
-        if (arguments is ["--tests", .. string[] filters]) { return PlainTestRun.Run(filters); }
+        // `dotnet test` names a file that has the arguments for xunit.
+        if (arguments is ["@@", _]) { return TestRun.ForSdk(arguments); }
+        if (arguments is ["--tests", .. string[] filters]) { return TestRun.WithoutSdk(filters); }
         if (arguments is ["--null-disk", string path]) { return NullDisk.Serve(path); }
         if (arguments is ["--ram-target", string port, string mib, string cpu])
         {
