@@ -7,7 +7,6 @@ using Fastblock.Native.Base;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Integration;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e;
 

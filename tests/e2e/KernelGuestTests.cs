@@ -31,7 +31,7 @@ public sealed class KernelGuestTests
         CommandResult result = Shell.Run("env", $"FASTBLOCK_CIPHERTEXT={ciphertext}", $"FASTBLOCK_DATA_KEY={key}",
             "bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "guest.sh"), Binary.Path);
         File.Delete(ciphertext);
-        if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
+        Assert.SkipWhen(result.Code == NotPossibleHere, result.Error.Trim());
         string text = result.Ok().Output;
         Assert.Matches("(?m)^guest: kernel 6\\.1\\.", text);
         Assert.Contains($"guest: dm-crypt read {Convert.ToHexStringLower(SHA256.HashData(plain))}", text,

@@ -1,7 +1,6 @@
 using System.Collections.Generic;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e;
 

@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e;
 

@@ -98,7 +98,7 @@ public sealed class NvmfSecretTests
     [Needs]
     public void The_initiator_of_SPDK_proves_who_it_is()
     {
-        if (!Shell.Has(Spdk)) { throw new CannotRunHereException($"{Spdk} is not in the PATH: no package has it"); }
+        Assert.SkipUnless(Shell.Has(Spdk), $"{Spdk} is not in the PATH: no package has it");
         using VstartCluster cluster = VstartCluster.Start("--size", "256M", "--pgs", "4");
         using NvmfProcess gateway = new(cluster, "a", "--core-mask", "0x3");
         string nqn = MakeSubsystem(cluster, gateway);

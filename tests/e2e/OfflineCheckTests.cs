@@ -5,7 +5,6 @@ using System.Net.Http;
 using System.Text.Json;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e;
 

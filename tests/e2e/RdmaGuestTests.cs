@@ -4,7 +4,6 @@ using System.Linq;
 using System.Text.RegularExpressions;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e;
 

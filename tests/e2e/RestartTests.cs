@@ -3,7 +3,6 @@ using System.IO;
 using System.Linq;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e;
 

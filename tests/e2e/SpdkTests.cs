@@ -21,7 +21,7 @@ public sealed class SpdkTests
     {
         CommandResult result = Shell.Run(TimeSpan.FromMinutes(16), // longer than the script's own limit
             "bash", RepositoryFiles.PathOf("tests", "e2e", "guest", "spdk.sh"), Binary.Path);
-        if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
+        Assert.SkipWhen(result.Code == NotPossibleHere, result.Error.Trim());
         Assert.Contains("guest: all passed", result.Ok().Output, StringComparison.Ordinal);
     }
 

@@ -191,7 +191,7 @@ public sealed class VhostGuestTests
         private CommandResult Finish()
         {
             CommandResult result = Shell.Finish(_process, "bash", _arguments);
-            if (result.Code == NotPossibleHere) { throw new CannotRunHereException(result.Error.Trim()); }
+            Assert.SkipWhen(result.Code == NotPossibleHere, result.Error.Trim());
             Assert.True(result.Code == 0, $"{result.Output}\n{result.Error}\n{_last.Log}");
             return result;
         }

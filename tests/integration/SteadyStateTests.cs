@@ -6,7 +6,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Tests.Unit.Native;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Integration;
 

@@ -2,7 +2,6 @@ using Fastblock.Native.Base;
 using Fastblock.Tests.E2e.Schedule;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Sim;
 

@@ -7,7 +7,6 @@ using Fastblock.Tests.E2e.Schedule;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Tidy;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Sim;
 

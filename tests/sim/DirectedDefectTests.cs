@@ -9,7 +9,6 @@ using Fastblock.Tests.Unit.Nbd;
 using Fastblock.Tests.Unit.Replication;
 using Fastblock.Tests.Unit.Storage.Log;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Sim;
 

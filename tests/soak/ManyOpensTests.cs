@@ -18,7 +18,6 @@ using Fastblock.Roles.Shared.Errors;
 using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.E2e.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Soak;
 

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Fastblock.Tests.Unit.Config;
+using Xunit;
+using Xunit.Sdk;
 
 namespace Fastblock.Tests.E2e.Kit;
 
@@ -24,16 +26,16 @@ internal sealed class NetLab : IDisposable
         _nodes = nodes;
     }
 
-    /// <exception cref="CannotRunHereException">Not root, or a kernel without what it needs.</exception>
+    /// <exception cref="SkipException">Not root, or a kernel without what it needs.</exception>
     public static NetLab Create(string[] nodes)
     {
-        if (!Environment.IsPrivilegedProcess) { throw new CannotRunHereException("network namespaces need root"); }
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "network namespaces need root");
         Free.Wait();
         CommandResult made = Shell.Run("sh", [Script, "up", $"{Environment.ProcessId}", .. nodes]);
         if (made.Code == 0) { return new NetLab(made.Output.Trim(), nodes); }
         _ = Shell.Run("sh", Script, "sweep");
         _ = Free.Release();
-        throw new CannotRunHereException($"no network namespaces here: {made.Error.Trim()}");
+        throw SkipException.ForSkip($"no network namespaces here: {made.Error.Trim()}");
     }
 
     public string AddressOf(string node) => $"10.77.0.{Array.IndexOf(_nodes, node) + 1}";

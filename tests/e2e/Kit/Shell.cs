@@ -23,11 +23,11 @@ internal static class Shell
 
     /// <summary>Tries something for which a user, or a container, may lack the right; the test is
     /// skipped where it is refused.</summary>
-    /// <exception cref="CannotRunHereException">It was refused.</exception>
+    /// <exception cref="Xunit.Sdk.SkipException">It was refused.</exception>
     public static void RunOrSkip(string program, params string[] arguments)
     {
         CommandResult result = Run(program, arguments);
-        if (result.Code != 0) { throw new CannotRunHereException($"{result.Line}: {result.Error.Trim()}"); }
+        Assert.SkipWhen(result.Code != 0, $"{result.Line}: {result.Error.Trim()}");
     }
 
     /// <summary>Skips the test where nothing may be mounted: tried in a mount namespace that ends at once.</summary>

@@ -116,8 +116,8 @@ internal abstract class ShellGuest : IDisposable
         Shell.Until("the guest's machine to start", () => _process.HasExited || TryConnect());
         if (!_process.HasExited) { return; }
         CommandResult result = Shell.Finish(_process, "env", arguments);
-        throw result.Code == NotPossibleHere ? new CannotRunHereException(result.Error.Trim())
-            : new InvalidOperationException(result.Error);
+        Assert.SkipWhen(result.Code == NotPossibleHere, result.Error.Trim());
+        throw new InvalidOperationException(result.Error);
     }
 
     private void Stop()

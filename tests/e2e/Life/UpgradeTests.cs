@@ -5,7 +5,6 @@ using Fastblock.Net.Transport;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.E2e.Packages;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.E2e.Life;
 

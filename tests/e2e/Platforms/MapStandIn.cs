@@ -15,7 +15,7 @@ internal sealed class MapStandIn : IDisposable
     private readonly string _folder;
     private readonly Process _process;
 
-    /// <exception cref="CannotRunHereException">This machine refuses mounts, FUSE or loop devices.</exception>
+    /// <exception cref="Xunit.Sdk.SkipException">This machine refuses mounts, FUSE or loop devices.</exception>
     public MapStandIn(VstartCluster cluster, string host)
     {
         Shell.RequireMounts();

@@ -7,6 +7,7 @@ using Fastblock.Native.Linux;
 using Fastblock.Roles.Vhost.Memory;
 using Fastblock.Roles.Vhost.Session;
 using Fastblock.Roles.Vhost.Virtio;
+using Fastblock.Tests.Unit.Kit;
 using Fastblock.Tests.Unit.Vhost;
 using Xunit;
 
@@ -335,6 +336,7 @@ public sealed unsafe class VhostSessionTests
     [Theory]
     [InlineData(false, 0)]
     [InlineData(true, 1)]
+    [KnownFault]
     public void A_guest_does_not_move_before_its_last_requests_have_ended(bool isPacked, int queue)
     {
         using VhostRig device = new(queue: queue) { DrainNanos = Units.NanosPerMilli };

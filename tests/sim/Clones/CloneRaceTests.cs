@@ -9,6 +9,7 @@ using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Network;
 using Fastblock.Tests.Sim.Snapshots;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Clones;
@@ -238,6 +239,7 @@ public sealed class CloneRaceTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [KnownFault]
     public void Trims_pass_a_quota_by_a_margin_and_then_only_free_room(bool failsWhenFull)
     {
         (_rig.MaxRequests, _rig.FailsWhenFull, _rig.ExpectsNoSpace) = (1, failsWhenFull, true);

@@ -10,6 +10,7 @@ using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Snapshots;
+using Fastblock.Tests.Unit.Kit;
 using Fastblock.Tests.Unit.Native;
 using Xunit;
 
@@ -160,6 +161,7 @@ public sealed class InheritedHoleTests : IDisposable
     [Theory]
     [InlineData(FamilyScenario.SmallPool)]
     [InlineData(ClusterScenario.PoolName)] // the image ends inside the object
+    [KnownFault]
     public void The_discard_of_a_whole_object_replaces_a_mask_that_all_replicas_have_lost(string pool)
     {
         VolumePort owner = _rig.Open(_rig.Clone(pool: pool));

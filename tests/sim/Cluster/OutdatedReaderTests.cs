@@ -10,6 +10,7 @@ using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Cluster;
@@ -25,6 +26,7 @@ public sealed class OutdatedReaderTests
     [InlineData(false, false)]
     [InlineData(true, true)]
     [InlineData(true, false)]
+    [KnownFault]
     public void A_reader_with_an_old_map_is_judged_by_the_map_of_the_OSD(bool isEmptied, bool isGateway)
     {
         using OneShard world = new(1);

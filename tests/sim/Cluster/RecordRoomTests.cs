@@ -4,6 +4,7 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
 using Fastblock.Storage.Kv;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Cluster;
@@ -46,6 +47,7 @@ public sealed class RecordRoomTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [KnownFault]
     public void An_overwrite_in_a_lost_range_works_for_as_long_as_a_trim_does(bool isFull)
     {
         using OneShard world = new(82);

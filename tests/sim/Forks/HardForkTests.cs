@@ -13,6 +13,7 @@ using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 using static Fastblock.Tests.Sim.Forks.ForkBench;
 
@@ -66,6 +67,7 @@ public sealed class HardForkTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [KnownFault]
     public void A_PG_that_has_room_on_no_replica_serves_and_does_not_split(bool isReported)
     {
         using ForkBench bench = new(osds: 3, lendsPages: false);

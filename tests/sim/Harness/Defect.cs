@@ -1,6 +1,5 @@
 using System;
 using Fastblock.Native.Base;
-using Fastblock.Tests.E2e.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Harness;
@@ -17,7 +16,6 @@ internal static class Defect
         Exception? failure;
         try { failure = Record.Exception(test); }
         finally { Sabotage.Use(SabotageKind.None); }
-        if (failure is CannotRunHereException) { throw failure; }
         Assert.True(failure is not null, $"{kind} was not noticed");
         Assert.Contains(complaint, failure.Message, StringComparison.Ordinal);
         return failure.Message;

@@ -7,6 +7,7 @@ using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Mon;
@@ -17,6 +18,7 @@ public sealed class StaleFollowerTests
 {
     /// <summary>The wait is a fault of docs/operate/known-issues.md.</summary>
     [Fact]
+    [KnownFault]
     public void A_client_that_knows_lost_changes_keeps_its_image_and_waits_until_it_restarts() => Run();
 
     [Fact]

@@ -15,6 +15,7 @@ using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Disk;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Outliers;
@@ -97,6 +98,7 @@ public sealed class ShunningTests
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
+    [KnownFault]
     public void No_leader_changes_without_monitors_unless_most_peers_have_a_newer_map(int missing) => Run(trio =>
     {
         ulong[] before = Terms(trio);

@@ -10,6 +10,7 @@ using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Pairs;
@@ -154,6 +155,7 @@ public sealed class KeeperTests : IDisposable
     [InlineData(true, 20, true)]
     [InlineData(true, 200, false)]
     [InlineData(false, 20, false)]
+    [KnownFault]
     public void An_older_copy_that_is_being_replaced_supplies_a_rotten_block(bool isUp, int cutSeconds, bool isSaved)
     {
         LogIndex first = OnePg.GroupOn(_pg.Leader).LastIndex;

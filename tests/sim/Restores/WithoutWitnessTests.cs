@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Forks;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 using static Fastblock.Tests.Sim.Forks.ForkBench;
 
@@ -116,6 +117,7 @@ public sealed class WithoutWitnessTests
     }
 
     [Fact]
+    [KnownFault]
     public void A_sound_replica_waits_for_disputed_peers_until_a_monitor_is_back()
     {
         using ForkBench bench = new(osds: 3);

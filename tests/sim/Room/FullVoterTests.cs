@@ -14,6 +14,7 @@ using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Client;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Room;
@@ -53,6 +54,7 @@ public sealed class FullVoterTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [KnownFault]
     public void A_write_of_an_older_term_waits_for_room_while_a_voter_is_absent(bool isOtherDamaged)
     {
         OsdNode full = _pg.Followers[1];

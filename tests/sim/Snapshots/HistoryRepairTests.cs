@@ -6,6 +6,7 @@ using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Disk;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Snapshots;
@@ -175,6 +176,7 @@ public sealed class HistoryRepairTests : IDisposable
 
     /// <summary>A known limit: the follower has missed the newest snapshot that the others have lost.</summary>
     [Fact]
+    [KnownFault]
     public void A_transfer_from_replicas_without_their_tables_costs_a_sound_one_its_snapshot()
     {
         _rig.Store(Pg.Osds);

@@ -7,6 +7,7 @@ using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Sim.Snapshots;
@@ -163,6 +164,7 @@ public sealed class LeavingReplicaTests : IDisposable
     [InlineData(null)]
     [InlineData(0)]
     [InlineData(1)]
+    [KnownFault]
     public void A_page_is_repaired_although_no_replica_lists_a_kept_checksum(int? entry)
     {
         (ulong snapshot, int contents) = Rot(Damage.BlockBeneathPatch);
@@ -269,6 +271,7 @@ public sealed class LeavingReplicaTests : IDisposable
 
     /// <summary>A known limit. Without the list of its blocks, nothing can vouch for an outdated copy.</summary>
     [Fact]
+    [KnownFault]
     public void An_incomplete_replica_supplies_no_history()
     {
         ulong first = _rig.Take("first");

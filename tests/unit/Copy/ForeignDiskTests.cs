@@ -230,7 +230,7 @@ public sealed class ForeignDiskTests : IDisposable
     [Needs("qemu-img", "qemu-nbd")]
     public void QEMU_cannot_open_another_file_even_without_the_checks()
     {
-        if (!Landlock.IsAvailable) { throw new CannotRunHereException("the kernel has no Landlock"); }
+        Assert.SkipUnless(Landlock.IsAvailable, "the kernel has no Landlock");
         Run("""to vmdk f.vmdk -o subformat=monolithicFlat; sed -i "s|f-flat|$PWD/&|" f.vmdk; qemu-img info f.vmdk""");
         using InputFile file = InputFile.Open(_bench.PathOf("f.vmdk"));
         FormatBench.Refused("Permission denied", () => _ = new QemuReader(new QemuDisk(file, "vmdk")));

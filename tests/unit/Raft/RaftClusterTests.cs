@@ -2,7 +2,6 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Unit.Raft;
 

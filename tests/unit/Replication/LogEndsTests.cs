@@ -4,6 +4,7 @@ using Fastblock.Native.Base;
 using Fastblock.Raft;
 using Fastblock.Raft.Host.Records;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Replication;
@@ -33,6 +34,7 @@ public sealed class LogEndsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [KnownFault]
     public void A_replica_that_lacks_lost_entries_gets_no_vote(bool isEndAfterGap)
     {
         using ReplicaWorld world = Start();

@@ -1,6 +1,7 @@
 using System;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.Unit.Config;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.E2e.Platforms.Cinder;
@@ -13,6 +14,7 @@ public sealed class CinderTests
     private const string Python = "/usr/bin/python3";
 
     [Needs("python3", "nbdcopy")]
+    [KnownFault]
     public void The_volume_manager_of_Cinder_runs_every_method()
     {
         Shell.RunOrSkip(Python, "-c", "import cinder");

@@ -10,6 +10,7 @@ using Fastblock.Roles.Shared.Management;
 using Fastblock.Tests.E2e.Kit;
 using Fastblock.Tests.E2e.Platforms.Csi;
 using Fastblock.Tests.Integration.FrontEnd;
+using Fastblock.Tests.Unit.Kit;
 using Fastblock.Tests.Unit.Nvmf.Kit;
 using Xunit;
 
@@ -140,6 +141,7 @@ public sealed class MapServiceTests(MapCluster shared) : IClassFixture<MapCluste
 
     /// <summary>Shows a fault of docs/operate/known-issues.md.</summary>
     [Fact]
+    [KnownFault]
     public void A_key_that_only_reads_holds_an_image_until_its_host_is_detached()
     {
         DeviceMapRequest image = Create("held");

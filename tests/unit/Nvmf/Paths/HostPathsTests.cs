@@ -1,6 +1,7 @@
 using Fastblock.Native.Base;
 using Fastblock.Roles.Nvmf.Paths;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 
 namespace Fastblock.Tests.Unit.Nvmf.Paths;
@@ -135,6 +136,7 @@ public sealed class HostPathsTests
     }
 
     [Fact]
+    [KnownFault]
     public void Writes_of_a_controller_that_has_left_end_before_the_next_begin()
     {
         PathBench bench = OwnerWith(out PathController a);

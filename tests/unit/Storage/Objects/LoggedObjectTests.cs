@@ -2,7 +2,6 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
-using Xunit.Abstractions;
 using Xunit.Sdk;
 
 namespace Fastblock.Tests.Unit.Storage.Objects;

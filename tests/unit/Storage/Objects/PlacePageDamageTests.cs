@@ -10,6 +10,7 @@ using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 using static Fastblock.Tests.Unit.Storage.Objects.PagedWorlds;
 
@@ -214,6 +215,7 @@ public sealed class PlacePageDamageTests : IObjectDamageSink, IDisposable
 
     /// <summary>A known limit: the other table may name any of these pages, and may become readable again.</summary>
     [Fact]
+    [KnownFault]
     public void Its_pages_stay_in_use_while_another_table_is_damaged()
     {
         _world.Scatter(1);

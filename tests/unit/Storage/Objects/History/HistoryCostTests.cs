@@ -8,7 +8,6 @@ using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Fastblock.Tests.Unit.Storage.Objects.History;
 

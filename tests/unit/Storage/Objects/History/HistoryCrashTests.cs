@@ -3,7 +3,6 @@ using Fastblock.Native.Base;
 using Fastblock.Storage.Inspect;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
-using Xunit.Abstractions;
 using Xunit.Sdk;
 
 namespace Fastblock.Tests.Unit.Storage.Objects.History;

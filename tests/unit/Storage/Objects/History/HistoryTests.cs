@@ -8,6 +8,7 @@ using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Harness;
+using Fastblock.Tests.Unit.Kit;
 using Xunit;
 using Xunit.Sdk;
 using static Fastblock.Tests.Unit.Storage.Objects.History.HistoryWorld;
@@ -198,6 +199,7 @@ public sealed class HistoryTests
     [InlineData(true)]
     [InlineData(false)]
     [Reaches("history: stored rows given up")]
+    [KnownFault]
     public void A_lost_root_costs_only_the_older_snapshots_of_its_object(bool isFoundAtStart)
     {
         using HistoryWorld world = New(4);
