@@ -85,7 +85,7 @@ internal sealed partial class RaftGroup
         LogIndex index = effects.NoOpIndex;
         PendingEntry entry = new() { Term = _node.Term, Kind = EntryKind.NoOp };
         if (Append(index, ref entry, default, default, null, 0) == Errno.None) { return; }
-        _host.Log.Warn($"group {Id}: no room for the first entry of a leader; steps down");
+        _host.Log.Warn($"group {Id}: no free space for the first entry of a leader; steps down");
         effects.NoOpIndex = default;
         _node.OnAppendRefused(index, _host.Reactor.NowNanos, effects);
     }

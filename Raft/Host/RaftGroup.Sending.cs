@@ -80,7 +80,7 @@ internal sealed partial class RaftGroup
                 && _pending[(int)(peer.Match - _applied)].PayloadBytes > 0 && !Voters.IsSpare(i)
                 && (_node.IsReady || CanOthersElect(now));
             if (!needsState && !isBlocking) { continue; }
-            _host.Log.Info($"group {Id}: peer {peer.Id} has no room for entry {peer.Match.Next}; "
+            _host.Log.Info($"group {Id}: peer {peer.Id} has no free space for entry {peer.Match.Next}; "
                 + (needsState ? "it gets the whole state" : "the leader gives way"));
             Effects effects = BeginStep();
             if (needsState) { _node.OnEntriesUnavailable(i, now, effects); } else { _node.GiveWay(now, effects); }

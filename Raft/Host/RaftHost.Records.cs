@@ -173,14 +173,14 @@ internal sealed partial class RaftHost
             StoredGroup stored = WithKnownEnd(_stored[i]);
             Errno marked;
             while ((marked = MarkLost(stored)) == Errno.Again) { await Reactor.Delay(Units.NanosPerMilli); }
-            if (marked == Errno.NoSpace) { return NotSettled("the log has no room for the marks"); }
+            if (marked == Errno.NoSpace) { return NotSettled("the log has no free space for the marks"); }
             if (marked != Errno.None) { return marked; }
             _stored[i] = stored; // only now: votes need the term that comes with the mark
         }
         if (!DiskLog.IsDamaged) { return Errno.None; }
         Errno status = await DiskLog.WaitDurableAsync(DiskLog.LastSequence);
         if (status == Errno.None) { status = await DiskLog.AcknowledgeDamageAsync(); }
-        return status == Errno.NoSpace ? NotSettled("the log has no room for what is known") : status;
+        return status == Errno.NoSpace ? NotSettled("the log has no free space for what is known") : status;
     }
 
     /// <summary>Lets a damaged replica vote if its records prove where its log ended.</summary>

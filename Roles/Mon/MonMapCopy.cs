@@ -114,7 +114,7 @@ internal sealed class MonMapCopy(uint? osd)
         if (!_hasLabels) { yield return $"osd.{Osd} has no labels: they go back to those of the monitors' store"; }
         if (RecoveredSnapshots.CountMissing(_map) is > 0 and int missing)
         {
-            yield return $"osd.{Osd} had no room for the names and locks of {missing} snapshots: they go back to "
+            yield return $"osd.{Osd} had no free space for the names and locks of {missing} snapshots: they go back to "
                 + "those of the monitors' store, or are lost";
         }
     }

@@ -18,7 +18,7 @@ internal static class MonMetrics
             () => counters.Transactions, labels);
         registry.AddCounter("fastblock_mon_conflicts", "Changes that had to be decided again.",
             () => counters.Conflicts, labels);
-        registry.AddCounter("fastblock_mon_handovers", "Whole stores handed to monitors that were too far behind.",
+        registry.AddCounter("fastblock_mon_handovers", "Backfills of monitors that were too far behind.",
             () => counters.StateTransfers, labels);
         registry.AddCounter("fastblock_mon_snapshots_taken", "Snapshots that this monitor has taken as the leader.",
             () => counters.SnapshotsTaken, labels);
@@ -47,7 +47,7 @@ internal static class MonMetrics
             "Still to be copied to replicas; 0 where the monitor does not lead.",
             () => counters.RecoveryBytesLeft, labels);
         registry.AddGauge("fastblock_mon_recovery_bytes_per_second",
-            "How fast replicas are being filled; 0 where the monitor does not lead.",
+            "How fast replicas are backfilled; 0 where the monitor does not lead.",
             () => counters.RecoveryBytesPerSecond, labels);
         registry.AddGauge("fastblock_mon_recovery_left_seconds",
             "How long that will take, as 'status' shows it; -1 = not known.",

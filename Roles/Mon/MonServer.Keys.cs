@@ -50,7 +50,7 @@ internal sealed partial class MonServer
             Authority.FormerOf(_store));
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
-            _log.Warn($"this monitor can prove to nobody who it is: {missing}");
+            _log.Warn($"this monitor cannot authenticate itself: {missing}");
             return;
         }
         _keyStore = new NodeKeyStore(_device, label, _keys, secrets);

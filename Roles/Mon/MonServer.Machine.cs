@@ -96,7 +96,7 @@ internal sealed partial class MonServer
     }
 
     void IStateMachine.OnCorrupted() =>
-        _log.Error("the monitor's log lost records: it does not vote until another monitor has supplied it");
+        _log.Error("the monitor's log lost records: it does not vote until another monitor has backfilled it");
 
     void IStateMachine.OnDiverged()
     {

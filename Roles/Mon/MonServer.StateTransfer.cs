@@ -171,7 +171,7 @@ internal sealed partial class MonServer
 
     private async ReactorTask<string?> BeginInstallAsync(ControlSession session, StoreInstallRequest request)
     {
-        if (_installing is { Busy: true }) { return "another hand-over is under way"; }
+        if (_installing is { Busy: true }) { return "another backfill is under way"; }
         Installation install = new()
         {
             Session = session,

@@ -259,7 +259,7 @@ internal sealed partial class MonServer : IControlService, IConnectionAcceptor, 
             _log.Warn(
                 $"the file system under this monitor's file has less than four times the "
                     + $"{part.SizeBytes / Units.MiB} MiB free that the file promises: if it becomes full, the "
-                    + $"monitor waits until there is room");
+                    + $"monitor waits until there is free space");
         }
         LogOpenResult opened = await DiskLog.OpenAsync(_reactor, layout.Layout!, new DiskLogOptions(), _replay, _kv);
         if (opened.Status is not Errno.None) { return opened.Text; }

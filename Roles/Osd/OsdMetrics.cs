@@ -111,12 +111,12 @@ internal static class OsdMetrics
                 () => counters.HandedOverObjects, labels);
             registry.AddCounter("fastblock_osd_handed_over_bytes",
                 "Data sent to other replicas that the log no longer reached.", () => counters.HandedOverBytes, labels);
-            registry.AddGauge("fastblock_osd_recoveries_in", "Replicas here that are being filled now.",
+            registry.AddGauge("fastblock_osd_recoveries_in", "Replicas here that are being backfilled now.",
                 () => shard.Recovery.In, labels);
             registry.AddGauge("fastblock_osd_recoveries_out", "Replicas elsewhere that PGs led here fill now.",
                 () => shard.Recovery.Out, labels);
             registry.AddGauge("fastblock_osd_recoveries_waiting",
-                "Hand-overs of PGs led here that wait until others have ended.", () => shard.Recovery.Waiting, labels);
+                "Backfills of PGs led here that wait until others have ended.", () => shard.Recovery.Waiting, labels);
             registry.AddGauge("fastblock_osd_recovery_budget_bytes_per_second",
                 "What may be copied at present beside clients; 0 = no limit, no client is there.",
                 () => shard.Recovery.BytesPerSecond, labels);
@@ -166,8 +166,8 @@ internal static class OsdMetrics
                         + "buffers.",
                     bytes, [.. labels, new("use", use)]);
             }
-            registry.AddGauge("fastblock_osd_size_bytes", "Room for data.", () => shard.Objects.TotalBytes, labels);
-            registry.AddGauge("fastblock_osd_used_bytes", "Room taken, by data that lies in the log still as well.",
+            registry.AddGauge("fastblock_osd_size_bytes", "Space for data.", () => shard.Objects.TotalBytes, labels);
+            registry.AddGauge("fastblock_osd_used_bytes", "Space taken, by data that lies in the log still as well.",
                 () => shard.Objects.HeldBytes, labels);
             registry.AddGauge("fastblock_osd_log_size_bytes", "Size of the log.",
                 () => shard.SharedLog.TotalBytes, labels);

@@ -199,7 +199,7 @@ internal sealed class OsdServer : IHelloGate, IShardOwner, IMapListener, IDispos
         foreach (ShardContext seat in _seats) { seat.Transport.Keys = Keys; }
         if (OpenSslLibrary.WhyMissing is { } missing)
         {
-            _log.Warn($"this OSD can prove to nobody who it is: {missing}");
+            _log.Warn($"this OSD cannot authenticate itself: {missing}");
             return;
         }
         NodeKeyStore store = new(_seats[0].Device, label, Keys, secrets);

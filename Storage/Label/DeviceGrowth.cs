@@ -58,7 +58,7 @@ internal static class DeviceGrowth
         Errno status = await PrepareAsync(device, label, grown);
         if (status is not Errno.None)
         {
-            return opened with { Text = $"the added room cannot be written: {ErrnoText.Of(status)}" };
+            return opened with { Text = $"the added space cannot be written: {ErrnoText.Of(status)}" };
         }
         status = await WriteLabelAsync(device, grown, LabelFormat.Copies - 1); // commits the growth
         return status is Errno.None ? await FinishAsync(reactor, device, grown) : Failed(status);

@@ -258,7 +258,7 @@ internal sealed unsafe class BlobStore : IDisposable
     {
         if (bytes <= freeBytes) { return; }
         throw new SpdkException(Errno.NoSpace,
-            $"the disk has room for a blob of {Math.Max(0, freeBytes) / Units.MiB} MiB: give a smaller --size");
+            $"the disk has free space for a blob of {Math.Max(0, freeBytes) / Units.MiB} MiB: give a smaller --size");
     }
 
     private static SpdkException NoBlob(string text) =>

@@ -32,7 +32,7 @@ def write(cluster: Cluster, image: int) -> str:
         cluster.cli("bench", "rw", f"vol/i{image}", "--rw", "write", "--qd", "1", "--range", "16k",
                     "--time", "0.1", "--poll", "sleep", "--timeout", "120")
     except RuntimeError as failure:
-        if "no room for the records" not in str(failure):
+        if "no free space for the records" not in str(failure):
             raise
         return str(failure).strip()
     return ""

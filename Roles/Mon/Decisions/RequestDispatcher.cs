@@ -307,7 +307,7 @@ internal sealed class RequestDispatcher
             Case.Events =>
                 Answer(new() { EventsResult = await EventStore.ListAsync(_facts, request.Events, rights.View) }),
             Case.Df when request.Df.LeavingHost.Length > 0 && !new RoomForecast(_facts).IsPossible =>
-                Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet"),
+                Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their free space yet"),
             Case.Df => Answer(
                 new() { DfResult = await _reports.DfAsync(rights.View, request.Df.LeavingHost, request.Df.WithRoom) }),
             Case.PgStats =>

@@ -210,7 +210,7 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         }
         if (old.IsFull == now.IsFull) { return; }
         if (now.IsFull) { AddOfServer(name, "POOL_FULL", $"{name} has reached its quota of {used}", HealthWarn); }
-        else { AddOfServer(name, "POOL_NOT_FULL", $"{name} has room again"); }
+        else { AddOfServer(name, "POOL_NOT_FULL", $"{name} has free space again"); }
     }
 
     private void OfImage(ImageId id, byte[]? value)

@@ -38,13 +38,15 @@ internal sealed class SplitRoom
         return room;
     }
 
-    public static string Describe(OsdId osd) => $"the log of osd.{osd.Value} has no room for the records of more PGs";
+    public static string Describe(OsdId osd) =>
+        $"the log of osd.{osd.Value} has no free space for the records of more PGs";
 
     /// <returns>Null if all monitors have room for the records of further PGs, otherwise the reason.</returns>
     public static string? WhyNotStore(MonFacts facts)
     {
         (long records, long log, string monitor) = facts.SmallestStore();
-        return records > RecordBudget.FullFrom(log) ? $"{monitor} has no room for more PGs (see MON_STORE)" : null;
+        return records > RecordBudget.FullFrom(log)
+            ? $"{monitor} has no free space for more PGs (see MON_STORE)" : null;
     }
 
     /// <summary>Tries all splits of a pool up to a number of PGs, after those that other pools have yet to

@@ -207,7 +207,7 @@ internal sealed class SnapshotRounds(MonFacts facts)
             if (image!.IsShrinking || gates.Leaderless is not null || gates.HasSplit(Map))
             {
                 job.Trouble = $"{Map.FullName(image.Id)}: "
-                    + (image.IsShrinking ? "it is still becoming smaller; in a full pool that may need room"
+                    + (image.IsShrinking ? "it is still becoming smaller; in a full pool that may need free space"
                         : gates.Leaderless is { } pg ? $"pg {pg} has no leader" : "one of its PGs is splitting");
                 return null;
             }

@@ -96,7 +96,7 @@ internal static class OsdCommand
 
     private static readonly Option<bool> GrowOption = new("--grow")
     {
-        Description = "Take the room that was added to the device, if there is any. 'osd grow' does that for an OSD "
+        Description = "Take the space that was added to the device, if there is any. 'osd grow' does that for an OSD "
             + "that runs.",
     };
 

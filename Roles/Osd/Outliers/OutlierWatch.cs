@@ -247,7 +247,7 @@ internal sealed class OutlierWatch
         }
         if (isOverbooked && !_isOverbooked)
         {
-            _log.Info($"shard {shard} leads only where no other OSD can, until it has room for the blocks in its log");
+            _log.Info($"shard {shard} leads only where no other OSD can, until the blocks in its log have space");
         }
         (_isMissed, _isRebuilding, _isOverbooked) = (isMissed, isRebuilding, isOverbooked);
         if (trouble == Trouble) { return; }

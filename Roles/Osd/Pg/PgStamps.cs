@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Raft.Host;
 using Fastblock.Roles.Osd.Sessions;
 using Fastblock.Roles.Shared.Cluster;

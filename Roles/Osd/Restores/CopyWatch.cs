@@ -165,7 +165,7 @@ internal sealed class CopyWatch : ILinkGate
         Reached.Mark("osd: device is an old copy");
         _log.Error(
             $"shard {_shard.Layout.Shard}: the device is an old copy, the cluster remembers more of it; its replicas "
-                + $"take no part until they are made again, or 'fastblock pg recover' continues from them");
+                + $"take no part until they are backfilled, or 'fastblock pg recover' continues from them");
     }
 
     /// <summary>Tells the peers the position, and goes on with open disputes. Called with each report.</summary>

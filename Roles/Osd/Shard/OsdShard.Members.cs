@@ -88,7 +88,7 @@ internal sealed partial class OsdShard
             }
             if (IsReplaced(pg, info))
             {
-                Drop(pg, "it is made again from the others");
+                Drop(pg, "it is backfilled from the others");
                 RetrySoon(info.Id);
                 return;
             }

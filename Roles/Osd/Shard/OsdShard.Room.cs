@@ -40,7 +40,7 @@ internal sealed partial class OsdShard
         Objects.History.Leaks.Look();
         if (Objects.History.Leaks.IsStuck && !_wasLeakStuck)
         {
-            Log.Warn($"shard {Index}: up to {Objects.Budget.Leaked} blocks of damaged tables still take room: "
+            Log.Warn($"shard {Index}: up to {Objects.Budget.Leaked} blocks of damaged tables still take space: "
                 + "a restart frees them");
         }
         _wasLeakStuck = Objects.History.Leaks.IsStuck;
@@ -57,6 +57,6 @@ internal sealed partial class OsdShard
         Log.Warn($"shard {Index}: {Layout.DataOffset / Units.MiB} MiB for its log are not reserved "
             + (status == Errno.NoSpace ? "on the file system, which has less than twice as much free"
                 : "because the file system cannot do that")
-            + ": if it becomes full, this OSD waits until there is room");
+            + ": if it becomes full, this OSD waits until there is free space");
     }
 }

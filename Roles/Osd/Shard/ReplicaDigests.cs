@@ -61,7 +61,7 @@ internal sealed class ReplicaDigests(
     /// <summary>Refuses a digest while the replica receives its state. Its objects may be newer than its records say,
     /// and will be replaced anyway.</summary>
     private static ControlReply BeingSupplied(PgId id) =>
-        ControlCodec.Reply(ControlStatus.StatusAgain, $"pg {id} is still being supplied with its state");
+        ControlCodec.Reply(ControlStatus.StatusAgain, $"pg {id} is still being backfilled");
 
     /// <summary>Refuses a digest during a fork. Objects then leave while the applied index stays.</summary>
     private static ControlReply Splitting(PgId id) =>

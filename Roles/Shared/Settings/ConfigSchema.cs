@@ -89,7 +89,7 @@ internal static class ConfigSchema
         ConfigKey.Integer("osd", "scrub_mib_per_s", "Most that a shard reads for scrubs, in MiB per second.", 1, 10_000,
             c => c.Osd.ScrubMibPerSecond, (c, v) => c with { Osd = c.Osd with { ScrubMibPerSecond = (int)v } }),
         ConfigKey.Integer("osd", "max_recoveries",
-            "Replicas that an OSD hands over, and again those that it takes in, at the same time, all shards "
+            "Backfills that an OSD sends, and again those that it receives, at the same time, all shards "
                 + "together; as many again where clients wait for them.", 1, 100,
             c => c.Osd.MaxRecoveries, (c, v) => c with { Osd = c.Osd with { MaxRecoveries = (int)v } }),
         ConfigKey.Integer("osd", "recovery_min_mib_per_s",
@@ -129,7 +129,7 @@ internal static class ConfigSchema
             "Which replica serves reads: leader, or nearest (on this host, else in this rack, else the leader).",
             c => c.Client.ReadPolicy, (c, v) => c with { Client = c.Client with { ReadPolicy = v } }),
         ConfigKey.Choice("client", "when_full",
-            "What nbd, vhost and nvmf do with a write that finds no room: fail, or wait until there is some.",
+            "What nbd, vhost and nvmf do with a write that finds no free space: fail, or wait until there is some.",
             c => c.Client.WhenFull, (c, v) => c with { Client = c.Client with { WhenFull = v } }),
         ConfigKey.Text("client",
             "host", "Name of this machine as its OSDs give it; empty = the name that the system has.",

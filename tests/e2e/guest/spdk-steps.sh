@@ -240,7 +240,7 @@ disk=0000:02:00.0
 bind $disk vfio-pci
 new_cluster
 expect 3 "has no blobstore" osd --device spdk:$disk/blob=a
-expect 5 "has room for a blob of 1016 MiB" osd mkfs --device spdk:$disk/blob=a --size 2G
+expect 5 "has free space for a blob of 1016 MiB" osd mkfs --device spdk:$disk/blob=a --size 2G
 expect 4 "give --overwrite" bench device --device spdk:$disk
 expect 0 "write 4K QD32" bench device --device spdk:$disk --overwrite --rw write --time 0.2 --qd 32
 expect 5 "is not empty: data that is not zero" osd mkfs --device spdk:$disk/blob=a --size 400M

@@ -86,7 +86,7 @@ public sealed class LostRangeTests
             while (shard.Recovery.In > 0) { shard.Recovery.EndIn(); }
         });
         Check(pgs: 1);
-        _ = admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = "vol", Pgs = 2, Force = true } });
+        _ = admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = "vol", Pgs = 2 } });
         Check(pgs: 2);
         foreach (OsdNode osd in pg.Osds)
         {

@@ -200,7 +200,7 @@ public sealed class StateTransferSourceTests
         AskFor(timeouts: 6);
         Assert.InRange(follower.AreUrgent.Count, 5, 7);
         string said = Assert.Single(world.LogLines, line => line.Contains("osd.1", StringComparison.Ordinal));
-        Assert.Contains("osd.1 is busy with other hand-overs", said, StringComparison.Ordinal);
+        Assert.Contains("osd.1 is busy with other backfills", said, StringComparison.Ordinal);
         follower.Welcome = Errno.None;
         AskFor(timeouts: 2);
         Assert.Contains(world.LogLines, line => line.Contains("osd.1 has the state", StringComparison.Ordinal));
@@ -284,7 +284,7 @@ public sealed class StateTransferSourceTests
         world.Start();
         world.PutPool();
         world.Do(shard => shard.Pgs.Single().Followers.OnTransferEnded(new NodeId(1), (Errno)status));
-        string said = Assert.Single(world.LogLines, line => line.Contains("hand-over", StringComparison.Ordinal));
+        string said = Assert.Single(world.LogLines, line => line.Contains("backfill", StringComparison.Ordinal));
         Assert.Equal(warns, said.Contains("warn", StringComparison.OrdinalIgnoreCase));
     }
 }

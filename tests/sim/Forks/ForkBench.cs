@@ -112,7 +112,7 @@ internal sealed class ForkBench : ClusterScenario, IDisposable
     }
 
     public void BeginSplit(uint pgs) =>
-        Admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = PoolName, Pgs = pgs, Force = true } });
+        Admin.Command("pool set", new ControlRequest { PoolSet = new() { Name = PoolName, Pgs = pgs } });
 
     public void Split(uint pgs)
     {

@@ -296,7 +296,7 @@ public sealed class FullVoterTests : IDisposable
         _pg.World.RunFor(65 * Units.NanosPerSecond);
         Assert.InRange(lines.Count(line => line.Contains("hands its state over", StringComparison.Ordinal)), 2, 3);
         lines.Clear();
-        Assert.True(_pg.World.RunUntil(() => HasLogged("no room in the log here"), 35 * Units.NanosPerSecond));
+        Assert.True(_pg.World.RunUntil(() => HasLogged("no free space in the log"), 35 * Units.NanosPerSecond));
         Assert.Equal(DataStatus.Ok, _pg.Ask(tag: 3, shard => _pg.Client.DiscardObject(shard, sequence: 2)));
         _pg.Until("it has the trim", () => OnePg.GroupOn(full).Applied == OnePg.GroupOn(_pg.Leader).Applied);
     }

@@ -84,16 +84,9 @@ internal sealed class RestartCommands(MonFacts facts)
         }
         foreach (MonStatus mon in request.Hosts.Count > 0 ? facts.Mons : [])
         {
-            if (mon is { UpToDate: true, Reports: true } && facts.Servers.OfNode($"mon.{mon.Id}") is null)
+            if (mon.UpToDate && facts.Servers.OfNode($"mon.{mon.Id}") is null)
             {
                 return Refuse(ControlStatus.StatusAgain, $"mon.{mon.Id} has not reported its host yet");
-            }
-            // One that is not up to date counts for no majority, wherever it runs.
-            if (mon is { UpToDate: true, Reports: false } && !mons.Contains(mon.Id) && !IsBesideAnOsd(mon.Id))
-            {
-                return Refuse(ControlStatus.StatusWrongState, $"the host of mon.{mon.Id} at {mon.Address} is not "
-                    + "known, because it runs an old version and no OSD has its address: name servers as osd.N or "
-                    + "mon.N; 'fastblock osd ls' and 'fastblock mon ls' list them");
             }
         }
         foreach (string host in request.Hosts)
@@ -124,19 +117,6 @@ internal sealed class RestartCommands(MonFacts facts)
     private static bool IsBeside(MonInfo mon, OsdInfo osd) =>
         mon.Address.Address.Equals(osd.PublicAddress?.Address)
         || mon.Address.Address.Equals(osd.ClusterAddress?.Address);
-
-    private bool IsBesideAnOsd(uint id)
-    {
-        foreach (MonInfo mon in facts.Map.Cluster!.Mons)
-        {
-            if (mon.Id.Value != id) { continue; }
-            foreach (OsdInfo osd in facts.Map.Osds)
-            {
-                if (IsBeside(mon, osd)) { return true; }
-            }
-        }
-        return false;
-    }
 
     /// <summary>Adds the OSDs that count for a host or run on it, and the monitors that run on it or have the
     /// address of such an OSD.</summary>

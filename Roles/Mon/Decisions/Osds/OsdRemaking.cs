@@ -90,12 +90,12 @@ internal sealed class OsdRemaking(MonFacts facts, OsdCommands osds)
         {
             result.Moving = 0;
             result.Destroyed = 0;
-            result.Wait = "some OSDs have not reported their room yet";
+            result.Wait = "some OSDs have not reported their free space yet";
             return null;
         }
         if (stuck is null && await forecast.FindCrampedAsync(osd => osd.Id == old.Id, mayWait: true) is { } cramped)
         {
-            stuck = $"the other OSDs have no room for the replicas of pool {cramped.Name} on {name}";
+            stuck = $"the other OSDs have no free space for the replicas of pool {cramped.Name} on {name}";
             if (cramped.Replicas < SparingReplicas && old.In) { return $"{stuck}: add OSDs first, or remove images"; }
         }
         if (stuck is not null && !mayDestroy)

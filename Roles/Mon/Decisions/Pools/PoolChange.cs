@@ -50,7 +50,7 @@ internal sealed class PoolChange(MonFacts facts, PgGoals goals)
         }
         if (!new RoomForecast(facts).IsPossible)
         {
-            return Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their room yet");
+            return Refuse(ControlStatus.StatusAgain, "some OSDs have not reported their free space yet");
         }
         PoolPlan plan = await goals.PlanPoolAsync(pool);
         (long bytes, OsdId? cramped) = await WeighAsync(pool, plan);

@@ -117,7 +117,7 @@ internal sealed class ScheduleCommands(MonFacts facts, SnapshotSchedules schedul
         long most = kept + (schedule.LockMs / schedule.EveryMs);
         if (kept == 0) { return "a schedule must keep at least one snapshot"; }
         return most < ClusterLimits.MaxImageSnapshots ? null
-            : $"the schedule could keep or lock {most} snapshots, and needs room for one more: an image has at most "
+            : $"the schedule could keep or lock {most} snapshots, and needs one more meanwhile: an image has at most "
                 + $"{ClusterLimits.MaxImageSnapshots}";
     }
 }

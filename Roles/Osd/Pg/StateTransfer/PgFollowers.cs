@@ -121,7 +121,7 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
         else if (_shard.Recovery.OnFollowerBusy(peer, askedNanos))
         {
             _shard.Log.Info(
-                $"osd.{peer.Value} is busy with other hand-overs; those of shard {_shard.Index} wait for their turn");
+                $"osd.{peer.Value} is busy with other backfills; those of shard {_shard.Index} wait for their turn");
         }
         _shard.Recovery.EndOut();
         if (!source.HasLetLogGo) { return; }
@@ -144,18 +144,18 @@ internal sealed partial class PgFollowers(PgReplica replica, PgShard shard)
             string why = wasHeldUp ? WhyHeldUp()
                 : status is Errno.Stale ? "the PG has changed meanwhile" : "one side is not ready";
             _shard.Log.Info(
-                $"pg {_pg.Id}: the hand-over to osd.{peer.Value} stopped ({why}), it will continue where it was");
+                $"pg {_pg.Id}: the backfill to osd.{peer.Value} stopped ({why}), it will continue where it was");
         }
         else
         {
             string why = status switch
             {
                 Errno.NotPermitted => "its connection needs a new key, or encryption",
-                Errno.NoSpace => "no room in the log here, or on the device there",
+                Errno.NoSpace => "no free space in the log here, or on the device there",
                 _ => ErrnoText.Of(status),
             };
             _shard.Log.Warn(
-                $"pg {_pg.Id}: the hand-over to osd.{peer.Value} stopped ({why}), it will continue where it was");
+                $"pg {_pg.Id}: the backfill to osd.{peer.Value} stopped ({why}), it will continue where it was");
         }
     }
 

@@ -106,7 +106,7 @@ public sealed class EventLogTests
         Note(new() { PgRecover = new() { Pg = pg.Id.Value, Empty = true } }, changes => changes.Put(pg));
         Assert.Equal(
         [
-            "OSD_FULL osd.0 on h0 is full", "OSD_NOT_FULL osd.0 on h0 has room again",
+            "OSD_FULL osd.0 on h0 is full", "OSD_NOT_FULL osd.0 on h0 has free space again",
             "KEY_ROTATED osd.1 on h1 has a new key",
             "OSD_MARK_CLEARED osd.0 on h0 is no longer marked as restored",
             $"PG_RECOVERED pg {pg.Id} continues from osd.2", $"PG_RECOVERED pg {pg.Id} starts over, empty",

@@ -172,7 +172,7 @@ public sealed class MonHostTests
     [Theory]
     [InlineData("osd_mark", "ids in clear_restored")]
     [InlineData("osd_new", "device_uuid host rack weight size_bytes shards cluster_uuid check_only machine public_key "
-        + "device_class drop_old_clients")]
+        + "device_class")]
     [InlineData("osd_remove", "id force allow_data_loss running")]
     [InlineData("mon_add", "store_uuid address cluster_uuid check_only public_key features level")]
     [InlineData("mon_remove", "id force")]

@@ -149,7 +149,7 @@ public sealed class OkToStopTests
     public void A_host_stands_for_its_osds_and_its_monitor()
     {
         _mon = Settled(new MonFixture().WithOsds(6, perHost: 2).WithPool());
-        _mon.Facts.Mons = [new MonStatus { Id = 4, UpToDate = true, Reports = true }];
+        _mon.Facts.Mons = [new MonStatus { Id = 4, UpToDate = true }];
         OkToStopRequest request = new() { Hosts = { "h1" } };
         Assert.Equal(ControlStatus.StatusAgain, Ask(request).Status); // the monitor may be on that host
         ServerReport report = new() { Name = "mon.4", Host = "h1.example", Settings = { new Setting() } };

@@ -19,8 +19,8 @@ public abstract class SplitFixture
     internal PgInfo Pg(int number) => Mon.Map.PgsOf(Pool.Id)[number]!;
 
     /// <param name="pgs">0 = auto.</param>
-    internal ControlReply Set(uint pgs, bool force = false) =>
-        Mon.Do(new() { PoolSet = new() { Name = "vol", Pgs = pgs, AutoPgs = pgs == 0, Force = force } });
+    internal ControlReply Set(uint pgs) =>
+        Mon.Do(new() { PoolSet = new() { Name = "vol", Pgs = pgs, AutoPgs = pgs == 0 } });
 
     /// <summary>Lets the first splits begin.</summary>
     internal void Begin(uint pgs)

@@ -102,13 +102,13 @@ public sealed class SplitterTests : SplitFixture
     {
         Mon.WithOsds(3).WithPool(pgs: 8);
         ReportRoom(10_000);
-        Assert.Contains("osd.1 has no room", Set(256).Text);
+        Assert.Contains("osd.1 has no free space", Set(256).Text);
         Assert.Equal("", Set(16).Text);
         ReportRoom(0);
         Mon.Now += PgSplitter.WaitingNanos;
         ReportRoom(0);
         Assert.Empty(Forking);
-        Assert.Contains("osd.1 has no room", Detail("SPLIT_WAITS"));
+        Assert.Contains("osd.1 has no free space", Detail("SPLIT_WAITS"));
         ReportRoom(10_000);
         Assert.NotEmpty(Forking);
 
@@ -155,7 +155,7 @@ public sealed class SplitterTests : SplitFixture
         ulong image = Mon.CreateImage().ImageCreateResult.Id;
         Mon.Acquire(image, Mon.Client);
         Mon.Now += 60 * Units.NanosPerSecond;
-        Set(8, force: true);
+        Set(8);
         Report();
         Mon.Do(new() { ImageRemove = new() { Pool = "vol", Name = "demo" } });
         if (!forksAtOnce) { Report(forked: [], Purged); }
