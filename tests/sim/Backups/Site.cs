@@ -4,8 +4,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Mon.Settings;
-using Fastblock.Roles.Shared.Settings;
-using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.World;

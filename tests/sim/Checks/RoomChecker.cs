@@ -1,8 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
-using Fastblock.Net.Transport;
-using Fastblock.Raft;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;

@@ -8,7 +8,6 @@ using Fastblock.Raft;
 using Fastblock.Raft.Host;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Osd.Pg;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Sim.Snapshots;

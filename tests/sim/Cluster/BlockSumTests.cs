@@ -5,8 +5,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Settings;
-using Fastblock.Storage.Label;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Kit;

@@ -1,7 +1,6 @@
 using System.Collections.Generic;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Images.Routing;

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Disk;
 using Xunit;
 

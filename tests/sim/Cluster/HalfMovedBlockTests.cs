@@ -4,7 +4,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;

@@ -8,8 +8,6 @@ using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
-using Fastblock.Roles.Shared.Settings;
-using Fastblock.Storage.Label;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Forks;
 using Fastblock.Tests.Sim.Harness;

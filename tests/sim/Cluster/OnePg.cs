@@ -4,7 +4,6 @@ using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Raft.Host;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Tables;

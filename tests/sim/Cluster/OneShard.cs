@@ -11,7 +11,6 @@ using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Label;

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using System.Text;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
@@ -13,8 +12,6 @@ using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Settings;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Hosting;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Inspect;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Log;

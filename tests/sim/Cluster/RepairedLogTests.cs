@@ -2,7 +2,6 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Tests.Sim.Disk;

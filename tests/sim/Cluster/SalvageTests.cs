@@ -4,7 +4,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Pg;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;
 

@@ -8,7 +8,6 @@ using Fastblock.Raft.Host;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Log;
 using Fastblock.Storage.Log.Records;

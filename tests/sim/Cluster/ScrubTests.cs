@@ -4,7 +4,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Roles.Osd.Pg.Scrub;
 using Fastblock.Roles.Osd.Settings;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Tables;

@@ -8,7 +8,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Label;
 using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Tables;

@@ -7,8 +7,6 @@ using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Roles.Shared.Pg;
-using Fastblock.Roles.Shared.Settings;
-using Fastblock.Storage.Blobs;
 using Fastblock.Storage.Kv;
 using Fastblock.Storage.Objects.Lost;
 using Fastblock.Storage.Objects.Tables;

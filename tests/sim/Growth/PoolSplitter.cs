@@ -3,7 +3,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;

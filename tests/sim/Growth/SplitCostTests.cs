@@ -5,7 +5,6 @@ using Fastblock.Native.Reactor;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;

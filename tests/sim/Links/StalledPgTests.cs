@@ -2,7 +2,6 @@ using System;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Xunit;

@@ -4,7 +4,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Mon;
 using Fastblock.Roles.Mon.Settings;

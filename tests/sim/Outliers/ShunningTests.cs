@@ -4,7 +4,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Raft.Host;
 using Fastblock.Roles.Osd.Pg;

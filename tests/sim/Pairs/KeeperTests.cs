@@ -6,7 +6,6 @@ using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.Tables;
 using Fastblock.Tests.Sim.Cluster;

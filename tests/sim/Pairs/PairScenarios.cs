@@ -1,4 +1,3 @@
-using Fastblock.Net.Transport;
 using Fastblock.Tests.Sim.Clones;
 using Fastblock.Tests.Sim.Cluster.Scenarios;
 using Fastblock.Tests.Sim.Growth;

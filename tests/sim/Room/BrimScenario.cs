@@ -4,7 +4,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Raft;
 using Fastblock.Roles.Client.Copy;
 using Fastblock.Roles.Client.Images;

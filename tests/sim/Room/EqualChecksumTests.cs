@@ -8,7 +8,6 @@ using Fastblock.Roles.Osd.Pg.StateTransfer;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Storage.Objects;
 using Fastblock.Tests.Sim.Cluster;
-using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Kit;
 using Xunit;
 

@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Cluster;
 using Xunit;
 

@@ -4,8 +4,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Rpc;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Monitors;

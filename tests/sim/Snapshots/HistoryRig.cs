@@ -8,7 +8,6 @@ using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
 using Fastblock.Raft;
 using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Objects;
 using Fastblock.Storage.Objects.History;
 using Fastblock.Storage.Objects.Move;

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Monitors;

@@ -7,7 +7,6 @@ using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Monitors;
 using Fastblock.Roles.Osd.Shard;
 using Fastblock.Roles.Shared.Cluster;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Storage.Objects.Move;
 using Fastblock.Tests.Sim.Cluster;
 using Fastblock.Tests.Sim.Cluster.Scenarios;

@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Images.Routing;
 using Xunit;

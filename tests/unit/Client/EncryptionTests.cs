@@ -2,7 +2,6 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Encryption;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Tests.Unit.Kit;

@@ -2,7 +2,6 @@ using System;
 using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Tests.Unit.Native;
 using Xunit;

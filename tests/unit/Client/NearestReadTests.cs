@@ -1,7 +1,6 @@
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Xunit;
 

@@ -2,7 +2,6 @@ using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Xunit;
 

@@ -5,7 +5,6 @@ using Fastblock.Native.Base;
 using Fastblock.Native.Reactor;
 using Fastblock.Net.Codec;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Client.Images;
 using Fastblock.Roles.Client.Images.Ownership;
 using Fastblock.Roles.Client.Images.Routing;

@@ -1,7 +1,6 @@
 using System;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Harness;
 using Fastblock.Tests.Unit.Mon;

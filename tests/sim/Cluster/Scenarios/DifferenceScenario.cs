@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Osd.Pg.Repair;
 using Fastblock.Roles.Osd.Shard;

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Osd.Pg;
 using Fastblock.Roles.Shared.Cluster;
 using Fastblock.Tests.Sim.Checks;

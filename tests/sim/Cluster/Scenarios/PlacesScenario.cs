@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.World;
 

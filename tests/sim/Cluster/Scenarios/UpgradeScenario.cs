@@ -1,8 +1,5 @@
 using System;
-using System.Linq;
 using Fastblock.Native.Base;
-using Fastblock.Roles.Osd.Shard;
-using Fastblock.Roles.Shared.Settings;
 using Fastblock.Tests.Sim.Checks;
 using Fastblock.Tests.Sim.World;
 

@@ -4,7 +4,6 @@ using System.Linq;
 using System.Text;
 using Fastblock.Net.Proto;
 using Fastblock.Net.Rpc;
-using Fastblock.Roles.Mon.Decisions;
 using Fastblock.Roles.Shared.Access;
 using Fastblock.Tests.Unit.Config;
 using Google.Protobuf;

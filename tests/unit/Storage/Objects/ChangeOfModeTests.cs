@@ -1,7 +1,5 @@
 using System;
-using System.Collections.Generic;
 using Fastblock.Native.Base;
-using Fastblock.Native.Reactor;
 using Fastblock.Storage.Device;
 using Fastblock.Storage.Log.Records;
 using Fastblock.Tests.Sim.Harness;
