@@ -170,6 +170,8 @@ internal static class PoolCommand
         if (pool.Replicas != wanted.Replicas) { return $"{pool.Replicas} replicas"; }
         if ((int)pool.FailureDomain != (int)wanted.FailureDomain) { return "another failure domain"; }
         if (pool.DeviceClass != wanted.DeviceClass) { return "another class"; }
+        // The other way round is no difference: pools of earlier releases lack the bands that are the default.
+        if (pool.HasBands && !wanted.Bands) { return "bands"; }
         if (wanted.ObjectBytes != 0 && pool.ObjectBytes != wanted.ObjectBytes) { return "another object size"; }
         return Math.Max(pool.PgCount, pool.WantedPgCount) < wanted.PgCount ? $"{pool.PgCount} PGs" : null;
     }

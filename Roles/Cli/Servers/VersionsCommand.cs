@@ -69,7 +69,7 @@ internal static class VersionsCommand
     {
         json.WriteStartObject();
         json.WriteString("command", ThisAssembly.Version);
-        json.WriteBoolean("checksums_upgraded", true); // released, like writes_once
+        json.WriteBoolean("checksums_upgraded", result.HasSums);
         json.WriteStartArray("servers");
         foreach (ServerVersion server in result.Servers)
         {
@@ -83,7 +83,9 @@ internal static class VersionsCommand
             json.WriteBoolean("replaced", server.Replaced);
             json.WriteBoolean("old", server.Old);
             bool isOsd = server.Name.StartsWith("osd.", StringComparison.Ordinal);
-            if (isOsd && server.Running) { json.WriteBoolean("writes_once", true); }
+            // Only a leader of the previous release knows of OSDs that write twice.
+            bool writesTwice = server is { HasWritesOnce: true, WritesOnce: false };
+            if (isOsd && server.Running) { json.WriteBoolean("writes_once", !writesTwice); }
             else { json.WriteNull("writes_once"); }
             json.WriteEndObject();
         }

@@ -75,6 +75,7 @@ internal sealed class MapBackend(MonClient mon, Guid instance, IReadOnlyList<Ima
         {
             return (reply.Status switch
             {
+                ControlStatus.StatusInvalid => NvmeStatus.InvalidField, // such as a host without an identifier
                 ControlStatus.StatusPermission => NvmeStatus.AccessTransition,
                 _ => NvmeStatus.InternalError,
             }, null);

@@ -114,6 +114,7 @@ internal sealed class Demands(MonFacts facts)
         Case.ImageKeys => Read(_of.Image("open", request.ImageKeys.Image)),
         Case.ImageAcquire => WriteOrWorkOnStandby(request.ImageAcquire.Image),
         Case.ImageRelease => WriteOrWorkOnStandby(request.ImageRelease.Image),
+        // A renewal without a generation is that of a reader.
         Case.ImageRenew when request.ImageRenew.Generation > 0 => WriteOrWorkOnStandby(request.ImageRenew.Image),
         Case.ImageRenew => Read(_of.Image("read", request.ImageRenew.Image)),
         Case.ImagesRenew or Case.Gates => AnyKey, // the decision checks the right to each image, and the peer's role

@@ -57,9 +57,11 @@ internal sealed class ConfigCommands(MonFacts facts)
         }
         SettingList list = StoredSettings.Of(facts.Store, target);
         ConfigKey? key = RunTimeSettings.Find(RunTimeSettings.RoleOf(target), request.Name, out string whyNot);
-        Setting setting = new() { Name = key?.FullName ?? request.Name, Source = target };
+        string asked = request.Name.Contains('.', StringComparison.Ordinal) ? request.Name
+            : $"{RunTimeSettings.RoleOf(target)}.{request.Name}";
+        Setting setting = new() { Name = key?.FullName ?? asked, Source = target };
         int place = IndexOf(list.Settings, setting.Name);
-        // a setting that only a newer version knows can be unset
+        // a setting that only another release knows can be unset
         if (key is null && !(request.Unset && place >= 0)) { return Invalid(whyNot); }
         if (place < 0 && target.Contains('.', StringComparison.Ordinal) && !IsFrontEnd(target) && !IsKnownNode(target))
         {

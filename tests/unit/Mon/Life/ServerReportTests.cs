@@ -111,6 +111,19 @@ public sealed class ServerReportTests
         Assert.False(_mon.Store.TryGet("config/osd", out _));
     }
 
+    [Theory]
+    [InlineData("write_once")]
+    [InlineData("osd.write_once")]
+    public void A_setting_of_another_release_can_be_unset(string name)
+    {
+        SettingList stored = new() { Settings = { new Setting { Name = "osd.write_once", Value = "\"all\"" } } };
+        MonChanges changes = new(_mon.Store);
+        changes.Put("config/osd", stored.ToByteArray());
+        _mon.Apply(changes);
+        Assert.Equal("", _mon.Do(new() { ConfigSet = new() { Target = "osd", Name = name, Unset = true } }).Text);
+        Assert.False(_mon.Store.TryGet("config/osd", out _));
+    }
+
     [Fact]
     public void Reports_and_settings_have_limits()
     {
