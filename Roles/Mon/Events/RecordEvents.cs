@@ -134,7 +134,7 @@ internal sealed class RecordEvents(ClusterMap map, ControlRequest? request)
         if (old.Full != now.Full)
         {
             AddOfServer(subject, now.Full ? "OSD_FULL" : "OSD_NOT_FULL",
-                $"{name} {(now.Full ? "is full" : "has room again")}", now.Full ? HealthErr : HealthOk);
+                $"{name} {(now.Full ? "is full" : "has free space again")}", now.Full ? HealthErr : HealthOk);
         }
         if (!old.Key.IsNone && old.Key != now.Key)
         {

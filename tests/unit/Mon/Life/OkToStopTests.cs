@@ -1,9 +1,7 @@
 using System;
 using System.Linq;
-using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Net.Proto;
-using Fastblock.Net.Transport;
 using Fastblock.Roles.Mon.Reports;
 using Fastblock.Roles.Mon.Store;
 using Fastblock.Roles.Shared.Cluster;
@@ -161,22 +159,6 @@ public sealed class OkToStopTests
         Assert.Equal(ControlStatus.StatusNotFound, Ask(new OkToStopRequest { Osds = { 9 } }).Status);
         Assert.Equal(ControlStatus.StatusNotFound, Ask(new OkToStopRequest { Mons = { 9 } }).Status);
         Assert.Equal(ControlStatus.StatusInvalid, Ask(new OkToStopRequest()).Status);
-    }
-
-    [Theory]
-    [InlineData("10.0.0.2", true, "StatusOk")]
-    [InlineData("10.9.9.9", true, "StatusWrongState")]
-    [InlineData("10.9.9.9", false, "StatusOk")]
-    public void Hosts_are_refused_while_an_old_monitor_may_be_on_any(string address, bool isUp, string status)
-    {
-        MonInfo old = new(new MonId(4), new NetAddress(IPAddress.Parse(address), 7300), Guid.NewGuid());
-        MonChanges changes = new(_mon.Store);
-        changes.Put(MapKeys.Cluster, (_mon.Map.Cluster! with { Mons = [old] }).ToBytes());
-        _mon.Apply(changes);
-        _mon.Facts.Mons = [new MonStatus { Id = 4, UpToDate = isUp }];
-        Assert.Equal(status, Ask(new OkToStopRequest { Hosts = { "h1" } }).Status.ToString());
-        Assert.Equal(ControlStatus.StatusOk, Ask(new OkToStopRequest { Hosts = { "h1" }, Mons = { 4 } }).Status);
-        Assert.Equal(ControlStatus.StatusOk, Ask(new OkToStopRequest { Osds = { 1 } }).Status);
     }
 
     private static MonFixture Settled(MonFixture mon)

@@ -106,7 +106,7 @@ public sealed class OsdRemakeTests
         Begin(4);
         _world.PgSize = _ => 30;
         _world.Report();
-        RequireRefusal(Ask(0, mayDestroy: false), "no room");
+        RequireRefusal(Ask(0, mayDestroy: false), "no free space");
         RequireWait(0, "still up");
         Assert.True(Osd(0).In);
 
