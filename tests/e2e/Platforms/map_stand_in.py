@@ -243,7 +243,7 @@ class Service:
             self._cli("image", "detach", image, "--host", self.host)
 
     def map_host(self, _: Json) -> Json:
-        return {"host": self.host, "cluster": self.cluster}
+        return {"host": self.host, "cluster": self.cluster, "max_devices": 128}
 
     def map_list(self, _: Json) -> list[Json]:
         with contextlib.suppress(Refusal):  # the service also answers without its cluster
