@@ -55,7 +55,7 @@ tests:
           - exp_labels: { severity: "warning", job: "fastblock" }
             exp_annotations:
               summary: "The key program of an encrypted image has given no answer"
-              description: "The image does not open meanwhile, and its I/O waits or fails. Look into the key server."
+              description: "The image does not open meanwhile, and its I/O waits or fails. Check the key server."
 
   - name: a warning outlasts a change of the leader, a note is none
     interval: 30s
