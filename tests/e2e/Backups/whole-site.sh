@@ -44,7 +44,7 @@ build() {
     for ((i = 0; i < volumes; i++)); do
         pool=${pools[i % 3]} name=${pools[i % 3]}/v$i
         case $((i / 3 % 4)) in
-            0) head -c 1M /dev/urandom | fastblock image import - "$name" ;;
+            0) head -c 1M /dev/urandom > data.raw && fastblock image import data.raw "$name" ;;
             1) fastblock image clone "$pool/v$((i - 3))@gold" "$name" ;;
             2) fastblock image clone "$pool/v$((i - 6))@gold" "$name" --encrypt --image-key keys ;;
             3) fastblock image create "$name" --size 1M --encrypt --image-key keys ;;

@@ -17,8 +17,10 @@ public sealed class ScaleTests
         (string file, byte[] data) = ($"{cluster.Root}/data.raw", new byte[8 << 20]);
         new Random(1).NextBytes(data);
         File.WriteAllBytes(file, data);
-        Run("pool", "create", "many", "--pgs", "64", "--object-size", "64K", "--failure-domain", "osd");
+        Run("pool", "create", "many", "--pgs", "64", "--object-size", "64K", "--failure-domain", "osd",
+            "--bands", "off");
         Run("image", "import", file, "many/older");
+        Run("pool", "set", "many", "--bands", "on");
         Run("image", "import", file, "many/banded", "--spread", "64");
         Run("snap", "create", "many/banded@s");
         Run("image", "clone", "many/banded@s", "many/clone", "--spread", "all");
@@ -36,6 +38,7 @@ public sealed class ScaleTests
             Run("image", "export", $"many/{name}", $"{cluster.Root}/{name}.raw");
             Assert.True(data.AsSpan().SequenceEqual(File.ReadAllBytes($"{cluster.Root}/{name}.raw")), name);
         }
+        Assert.Contains("pool many get bands", cluster.Cli("events").Ok().Output, StringComparison.Ordinal);
         JsonElement parent = Json("image", "info", "many/clone").GetProperty("parent");
         Assert.Equal("banded", parent.GetProperty("image").GetString());
 
