@@ -6,6 +6,7 @@ using System.Net;
 using Fastblock.Native.Base;
 using Fastblock.Native.Linux;
 using Fastblock.Native.Reactor;
+using Fastblock.Net;
 using Fastblock.Net.Transport;
 using Fastblock.Net.Transport.Tcp;
 using Xunit;
@@ -26,11 +27,11 @@ public sealed class TcpTransportTests
         (TransportRig.Peer client, TransportRig.Peer server) = rig.Pair();
         Hello sent = TransportRig.ClientHello with { Machine = Machine.BootId };
         Assert.Equal(address, rig.Seen.Single().From!.Address.ToString());
-        sent = sent with { From = rig.Seen[0].From };
+        sent = sent with { From = rig.Seen[0].From, Features = sent.Features | (HelloFeatures)Previous.ClientFeatures };
         Assert.Equal(sent, rig.Seen[0]);
         Assert.Equal(sent with { IsOnThisMachine = true }, server.Connection.PeerHello);
-        Assert.Equal(TransportRig.ServerHello with { Machine = Machine.BootId, IsOnThisMachine = true },
-            client.Connection.PeerHello);
+        Hello answer = TransportRig.ServerHello with { Features = (HelloFeatures)Previous.OsdFeatures };
+        Assert.Equal(answer with { Machine = Machine.BootId, IsOnThisMachine = true }, client.Connection.PeerHello);
         Assert.True(client.Connection.IsUp && server.Connection.IsUp && server.IsUp);
         client.Connection.Close(Errno.Canceled);
         client.Connection.Close(Errno.Io);
